@@ -42,14 +42,14 @@ Globals::Globals(CLI::App& app) {
   const auto add = [&app](Global& global, const char* names, const char* value, const char* help) {
     global.option = app.add_option(names, global.value, help)->type_name(value)->check(NotEmpty());
   };
-  add(endpoints_, "--endpoints", "HOST:PORT,...", "Any nodes of the cluster (default 127.0.0.1:7400)");
+  add(endpoints_, "--endpoints", "HOST:PORT,...", "Nodes to connect to (default 127.0.0.1:7400)");
   add(profile_, "--profile", "NAME", "Use a connection saved by gyre profile add");
-  add(region_, "--region", "NAME", "Ask the nodes of this region (default: the first that answers)");
+  add(region_, "--region", "NAME", "Send requests to this region (default: the first to respond)");
   add(keyspace_, "-k,--keyspace", "NAME", "The keyspace to use (default \"default\")");
   add(output_, "-o,--output", "FORMAT", "Print text or json (default text)");
   app.add_flag("--wide", wide_, "On a terminal, show all columns and whole ids");
   add(timeout_, "--timeout", "DURATION",
-      "Time limit per request, such as 500ms or 1m (default 5s; 12h for node verify, cluster digests and "
+      "Timeout per request, such as 500ms or 1m (default 5s; 12h for node verify, cluster digests and "
       "cluster repair --wait)");
   add(ca_, "--ca", "FILE", "Use TLS, and trust these CA certificates (PEM)");
   add(certificate_, "--cert", "FILE", "Your TLS certificate (PEM)");

@@ -342,7 +342,7 @@ void AddCompletionCommand(CLI::App& app, Session& session) {
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}));
   Explain(*completion, "The script completes commands, options, keyspaces, nodes and profiles.",
-          {{"Turn completion on in this bash; put the line into ~/.bashrc to keep it",
+          {{"Enable completion in this bash session; add the line to ~/.bashrc to keep it",
             "source <(gyre completion bash)"},
            {"Install it for fish",
             "mkdir -p ~/.config/fish/completions\n"

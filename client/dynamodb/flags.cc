@@ -34,9 +34,9 @@ bool SetListen(const std::string& text, Flags& flags) {
 void Describe(CLI::App& app, Flags& flags) {
   app.name("gyre-dynamodb")
       ->description(
-          "Serves DynamoDB's HTTP API, and keeps the tables in a Gyre cluster. It keeps no data itself, so "
-          "several may run.\n"
-          "The access keys and the HTTPS certificate are read again when their files change.\n"
+          "Serves DynamoDB's HTTP API, and stores the tables in a Gyre cluster. It is stateless, so you can "
+          "run several.\n"
+          "The access keys and the HTTPS certificate are reloaded when their files change.\n"
           "To move tables in or out, see gyre-dynamodb import --help and gyre-dynamodb export --help.");
   app.set_help_flag();
   app.option_defaults()->take_last()->disable_flag_override();
@@ -56,40 +56,40 @@ void Describe(CLI::App& app, Flags& flags) {
       return absl::SimpleAtoi(given, &value) && least <= value && value <= most;
     });
   };
-  text("--endpoints", "HOST:PORT,...", "Any nodes of the cluster. Default: 127.0.0.1:7400.",
+  text("--endpoints", "HOST:PORT,...", "Nodes to connect to. Default: 127.0.0.1:7400.",
        [&flags](const std::string& given) {
          flags.endpoints = absl::StrSplit(given, ',', absl::SkipEmpty());
          return !flags.endpoints.empty();
        });
-  text("--region", "NAME", "The cluster's region that gets all calls. Default: the first that answers.",
+  text("--region", "NAME", "The Gyre region to send requests to. Default: the first to respond.",
        [&flags](const std::string& given) { return !(flags.region = given).empty(); });
   file("--ca", flags.cluster_tls.ca, "The CA certificate of a cluster that uses TLS.");
-  file("--cert", flags.cluster_tls.certificate, "The gateway's certificate as a client of that cluster.");
+  file("--cert", flags.cluster_tls.certificate, "The gateway's client certificate for that cluster.");
   file("--key", flags.cluster_tls.key, "The private key for --cert.");
-  text("--listen", "IP:PORT", "Where applications reach the gateway. Default: 127.0.0.1:8000.",
+  text("--listen", "IP:PORT", "The address that applications connect to. Default: 127.0.0.1:8000.",
        [&flags](const std::string& given) { return SetListen(given, flags); });
   file("--access-keys", flags.access_keys,
-       "Lines of ACCESS_KEY SECRET TABLES VERBS. Without it, anybody may do anything.");
+       "Lines of ACCESS_KEY SECRET TABLES VERBS. Without it, all requests are allowed.");
   file("--https-cert", flags.https_certificate, "Serve HTTPS with this certificate and its intermediates.");
   file("--https-key", flags.https_key, "The private key for --https-cert.");
   app.add_flag("--allow-insecure", flags.allow_insecure,
-               "Listen beyond loopback although access keys or HTTPS are missing.");
+               "Allow a non-loopback address even if access keys or HTTPS are missing.");
   number("--replicas", flags.replicas, 1, 8,
-         "Replicas of the tables that this gateway creates, 1 to 8. Default: 3. With regions, tables get the "
-         "catalog's copies.");
+         "Replication factor of new tables, 1 to 8. Default: 3. With regions, tables are replicated like the "
+         "catalog.");
   number("--stream-shards", flags.stream_shards, 1, 64,
-         "Shards of the streams that this gateway creates, 1 to 64. Default: 4.");
+         "Number of shards in new streams, 1 to 64. Default: 4.");
   number("--stream-shard-seconds", flags.stream_shard_seconds, 0, kShardSecondsMax,
-         "In streams that this gateway creates, a shard closes after this time and gets a child, 0 to 14400. "
-         "DynamoDB's take about 14400. Gateways of 0.4 refuse such tables. Default: 0, never.");
+         "In new streams, close each shard and start a child shard after this time, 0 to 14400. DynamoDB "
+         "uses about 14400. 0.4 gateways reject such tables. Default: 0, never.");
   number("--threads", flags.threads, 1, 64,
          "Event loops, 1 to 64. Default: half of the cores, and at most 4.");
   number("--connections", flags.connections, 1, 1'000'000,
-         "The limit on open connections, 1 to 1000000. Default: 10000.");
+         "Maximum open connections, 1 to 1000000. Default: 10000.");
   number("--memory-mib", flags.memory_mib, 128, 1'000'000,
          "Memory for requests and replies, 128 to 1000000. Default: 512.");
   text("--cors-origins", "ORIGIN,...",
-       "Web pages that may call the gateway, such as https://shop.example, or * for all. Default: none.",
+       "Web origins allowed to call the gateway, such as https://shop.example, or * for all. Default: none.",
        [&flags](const std::string& given) {
          flags.cors_origins = absl::StrSplit(absl::AsciiStrToLower(given), ',');
          return std::ranges::all_of(flags.cors_origins, IsOrigin);
@@ -97,12 +97,12 @@ void Describe(CLI::App& app, Flags& flags) {
   app.add_flag("--store-settings-without-effect", flags.store_settings_without_effect,
                "Accept and report settings for encryption and point-in-time recovery. They have no effect.");
   app.add_flag("--mend-indexes", flags.mend_indexes,
-               "Do not serve: end all transactions, make every index agree with its table, and exit. Run it "
-               "after a restore.");
+               "Instead of serving, resolve all pending transactions, repair every index from its table, and "
+               "exit. Run it after a restore.");
   app.add_flag("--new-streams", flags.new_streams,
-               "With --mend-indexes after a loss of rows: replace each stream by a new one.");
+               "With --mend-indexes, after data loss: replace each stream with a new one.");
   app.add_flag("--version", flags.version, "Print the version.");
-  app.add_flag("-h,--help", flags.help, "Print this.");
+  app.add_flag("-h,--help", flags.help, "Show this help.");
 }
 
 absl::Status CheckTogether(const Flags& flags) {

@@ -32,12 +32,12 @@ void AddNumber(CLI::App& app, const char* name, uint32_t& number, int least, int
 void DescribeImport(CLI::App& app, TransferOptions& options) {
   app.description(
       "Loads exports in DynamoDB JSON, or the output of aws dynamodb scan, into a table.\n"
-      "After an interruption, the same command resumes. It needs no running gateway.");
+      "If it is interrupted, repeat the command to resume. It does not need a running gateway.");
   app.footer(
       "Examples:\n"
       "  gyre-dynamodb import s3://exports/orders --create-table orders.json\n"
       "  gyre-dynamodb import scan.json --table orders --existing keep");
-  app.add_option("SOURCE", options.locations, "Folders of exports, or files of a scan; local or s3://.")
+  app.add_option("SOURCE", options.locations, "Export directories or scan output files; local or s3://.")
       ->type_name("")
       ->required();
   AddText(app, "--table", "NAME", options.table, "Default: the name in --create-table, or in the export.");
@@ -49,24 +49,24 @@ void DescribeImport(CLI::App& app, TransferOptions& options) {
                                            : IfExisting::kReject;
   };
   app.add_option_function<std::string>("--existing", set_existing,
-                                       "Allow a table that has items. Where one differs from its line:\n"
-                                       "keep it, replace it, or reject the line.")
+                                       "Allow a non-empty table. If an item differs from the input:\nkeep "
+                                       "it, replace it, or reject the input line.")
       ->type_name("RULE")
       ->check(CLI::IsMember({"keep", "replace", "reject"}).description(""));
-  app.add_flag("--again", options.again, "Begin at the first line, whatever was imported before.");
+  app.add_flag("--again", options.again, "Start from the first line instead of resuming.");
   app.add_flag("--ignore-order", options.ignore_order, "Apply an export despite a gap or an overlap.");
   app.add_flag("--partial", options.partial, "Accept a file that holds only a part of a scan.");
   AddText(app, "--encoding", "NAME", options.encoding,
           "The encoding of a scan, such as CP1252. Default: UTF-8.");
   app.add_flag("--dry-run", options.dry_run, "Check all files and lines, without a cluster.");
   AddNumber(app, "--replicas", options.replicas, 1, 8,
-            "Replicas of a new table, 1 to 8. Default: the catalog's, or 3.");
+            "Replication factor, 1 to 8. Default: the catalog's, or 3.");
 }
 
 void DescribeExport(CLI::App& app, TransferOptions& options) {
   app.description(
       "Writes a table as a full export in DynamoDB JSON, into a new folder below DESTINATION.\n"
-      "It is not a snapshot. It needs no running gateway.");
+      "The export is not a consistent snapshot. It does not need a running gateway.");
   app.footer("Example:\n  gyre-dynamodb export s3://exports/orders --table orders");
   AddText(app, "DESTINATION", "", options.locations.emplace_back(), "A directory, or s3://BUCKET/PREFIX.")
       ->required();
@@ -75,15 +75,15 @@ void DescribeExport(CLI::App& app, TransferOptions& options) {
 
 void DescribeBoth(CLI::App& app, TransferFlags& flags) {
   AddNumber(app, "--threads", flags.options.threads, 1, 64,
-            "Batches or pages at a time, 1 to 64. Default: 4.");
+            "Concurrent batches or pages, 1 to 64. Default: 4.");
   AddNumber(app, "--retry-seconds", flags.options.retry_seconds, 0, 86'400,
-            "How long a call to the cluster is retried. Default: 120.");
-  app.add_option("--endpoints", flags.cluster.endpoints, "Any nodes of the cluster. Default: 127.0.0.1:7400.")
+            "How long to retry a request to the cluster. Default: 120.");
+  app.add_option("--endpoints", flags.cluster.endpoints, "Nodes to connect to. Default: 127.0.0.1:7400.")
       ->type_name("HOST:PORT")
       ->delimiter(',')
       ->allow_extra_args(false);
   AddText(app, "--region", "NAME", flags.cluster.region,
-          "The cluster's region that gets all calls; not that of AWS.");
+          "The Gyre region to send requests to (not an AWS region).");
   TlsFiles& tls = flags.cluster.cluster_tls;
   CLI::Option* const ca =
       AddText(app, "--ca", "FILE", tls.ca, "The CA certificate of a cluster that uses TLS.");
@@ -105,7 +105,7 @@ absl::StatusOr<TransferFlags> ParseTransferFlags(std::vector<std::string> argume
   TransferFlags flags = {.exports = *command == "export"};
   CLI::App app("", "gyre-dynamodb " + *command);
   arguments.erase(command);
-  app.set_help_flag("-h,--help", "Print this.");
+  app.set_help_flag("-h,--help", "Show this help.");
   app.option_defaults()->disable_flag_override();
   flags.exports ? DescribeExport(app, flags.options) : DescribeImport(app, flags.options);
   DescribeBoth(app, flags);

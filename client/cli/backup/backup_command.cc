@@ -166,7 +166,7 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(
       "--hold", [&options] { options.hold = true; },
-      "Pause writes for up to a second, for a point-in-time backup (default if a keyspace is linearizable)");
+      "Pause writes for up to a second, for a consistent snapshot (default if a keyspace is linearizable)");
   command
       .add_flag_callback(
           "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
@@ -176,12 +176,12 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
   AddRetention(command, options.retention);
   command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
   Explain(command,
-          "The cluster keeps serving meanwhile. A directory is on the machine where you run gyre, and is "
-          "created if needed. Each run adds a generation: a complete backup that shares unchanged data with "
-          "earlier ones. If a run is interrupted, repeat the command to resume.\n"
+          "The cluster keeps serving requests during a backup. A directory path refers to the machine where "
+          "you run gyre, and is created if needed. Each run adds a generation: a complete backup that shares "
+          "unchanged data with earlier ones. If a run is interrupted, repeat the command to resume.\n"
           "\n"
-          "Old generations are then pruned. The repository remembers all --keep flags. gyre cluster "
-          "restore brings the data back, and gyre help environment lists the variables for S3.",
+          "Old generations are then pruned. The repository saves all --keep options. gyre cluster restore "
+          "brings the data back, and gyre help environment lists the variables for S3.",
           {{"Take a backup, and check that it can be read",
             "gyre cluster backup ./backups\n"
             "gyre backups check ./backups"},

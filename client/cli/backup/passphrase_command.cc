@@ -46,9 +46,9 @@ void AddPassphraseCommand(CLI::App& backups, Session& session) {
   AddLocation(command, change->location, change->from);
   AddPassphrase(command, change->to, "new-");
   Explain(command,
-          "Without options, it asks for both passphrases. The new one opens all generations, and no data is "
-          "rewritten. The key itself stays the same, so if the old passphrase has leaked, begin a new "
-          "repository.",
+          "Without options, it asks for both passphrases. The new passphrase unlocks all generations, and no "
+          "data is rewritten. The encryption key does not change, so if the old passphrase has leaked, "
+          "create a new repository.",
           {{"Take an encrypted backup, and change its passphrase",
             "(umask 077; set -C; openssl rand -base64 24 > old.txt)\n"
             "gyre cluster backup ./vault --passphrase-file old.txt\n"

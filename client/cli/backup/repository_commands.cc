@@ -263,8 +263,8 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   AddRetention(prune, flags->retention);
   prune.add_flag("--dry-run", flags->dry_run, "Only show what would be removed");
   Explain(prune,
-          "Every backup prunes by itself. Here, the --keep flags apply to this run only. The last copy "
-          "of a keyspace is never pruned, but its generation loses the other keyspaces.",
+          "Every backup prunes automatically. The --keep options given to this command are not saved. The "
+          "last copy of a keyspace is never pruned, but the other keyspaces are removed from its generation.",
           {{"See what a shorter history would remove",
             "gyre backups prune ./backups --keep 3 --keep-for 1d --dry-run"}});
 
@@ -273,8 +273,10 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
       ->required()
       ->transform(WholeNumber(0, UINT32_MAX));
   forget.add_flag("--yes", flags->sure, "Do not ask for confirmation");
-  Explain(forget, "This cannot be undone, and can remove the last copy of a keyspace. It asks first.",
-          {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
+  Explain(
+      forget,
+      "This cannot be undone, and can remove the last copy of a keyspace. The command asks for confirmation.",
+      {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
 
   AddPassphraseCommand(*backups, session);
 }

@@ -142,7 +142,8 @@ void AddCopiesToRestore(CLI::App& command, backup::RestoreOptions& options) {
   };
   command
       .add_option_function<std::string>(
-          "--copies", take, "Create missing keyspaces with these copies (default: as in the backup)")
+          "--copies", take,
+          "Create missing keyspaces with these replication factors (default: as in the backup)")
       ->type_name("REGION=N,...");
 }
 
@@ -191,14 +192,14 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
       ->check(NotEmpty())
       ->excludes(table);
   command.add_flag("--no-expiry", selection.no_expiry,
-                   "Restore keys without their expiry, also those that have expired since the backup");
+                   "Restore keys without their expiry, including keys that have expired since the backup");
   command.add_flag("--dry-run", options->dry_run,
                    "Only count the keys that would be written, and those that differ");
   AddCopiesToRestore(command, *options);
   const auto wait_ms = std::make_shared<std::optional<uint64_t>>();
-  AddDuration(command, "--wait", *wait_ms,
-              "How long to wait while the cluster is too busy for any key, or no key reaches another region "
-              "(default: 5m)");
+  AddDuration(
+      command, "--wait", *wait_ms,
+      "How long to wait if the cluster is overloaded, or replication to another region stalls (default: 5m)");
   command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
   command.add_flag("--skip-damaged", options->skip_damaged,
                    "Continue past damage in the backup, list it, and exit with 1");
@@ -206,9 +207,9 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
           "The cluster may be the original or a new one. Missing keyspaces are created, and missing keys are "
           "written. Keys that exist keep their values unless you give --overwrite. Keys that are not in the "
           "backup are never deleted. If a restore is interrupted, repeat the command to resume.",
-          {{"Bring back missing keys from the newest backup", "gyre cluster restore ./backups"},
+          {{"Restore missing keys from the newest backup", "gyre cluster restore ./backups"},
            {"See what that would change", "gyre cluster restore ./backups --dry-run"},
-           {"Set the keys of one keyspace back to their values in an older generation",
+           {"Revert the keys of one keyspace to their values in an older generation",
             "gyre backups list ./backups\n"
             "gyre cluster restore ./backups --generation 2 --only orders --overwrite"},
            {"Restore a keyspace beside the original, to compare them",

@@ -26,7 +26,7 @@ void AddRetention(CLI::App& command, backup::RetentionChange& change) {
   constexpr int kCountMax = 1'000'000;
   command
       .add_option("--keep", change.count,
-                  "Keep this many newest generations (default: the repository's setting, at first 7)")
+                  "Keep this many recent generations (default: the repository's setting, initially 7)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, kCountMax));
   const auto take_age = [&change](const std::string& text) {
@@ -37,13 +37,13 @@ void AddRetention(CLI::App& command, backup::RetentionChange& change) {
   command
       .add_option_function<std::string>("--keep-for", take_age,
                                         "Also keep generations younger than this, such as 2w, 6mo or 1y "
-                                        "(default: the repository's setting, at first 7d)")
+                                        "(default: the repository's setting, initially 7d)")
       ->type_name("DURATION");
   for (const CalendarCount& each : kCalendarCounts) {
     command
         .add_option(each.flag, change.*each.given,
                     absl::StrCat("Also keep one generation for each of this many ", each.period,
-                                 "s (default: the repository's setting, at first 0)"))
+                                 "s (default: the repository's setting, initially 0)"))
         ->type_name("COUNT")
         ->transform(WholeNumber(0, kCountMax));
   }

@@ -368,8 +368,8 @@ void ExplainBench(CLI::App& bench) {
       "Without --op, --workload or --history, bench runs a short trial of gets and puts. It uses keys with a "
       "random prefix, and deletes them afterwards. If it is interrupted, they expire.\n"
       "\n"
-      "Any other load uses the keys bench-000000000 and up. It may overwrite or delete them, and does not "
-      "clean up, so give it a keyspace of its own.\n"
+      "Any other benchmark uses the keys bench-000000000 and up. It may overwrite or delete them, and does "
+      "not clean up, so give it a keyspace of its own.\n"
       "\n"
       "Operations:\n"
       "  put, get, mixed  Writes, reads, or half of each\n"
@@ -381,7 +381,7 @@ void ExplainBench(CLI::App& bench) {
       "  a  50% reads, 50% updates    d  95% reads of the latest keys, 5% inserts\n"
       "  b  95% reads, 5% updates     e  95% range reads of up to 100 keys, 5% inserts\n"
       "  c  Only reads                f  50% reads, 50% read-modify-writes",
-      {{"Get a first impression", "gyre bench"},
+      {{"Run a short trial", "gyre bench"},
        {"Measure latency at 500 requests per second, in a keyspace of its own",
         "gyre keyspace create benchmark\n"
         "gyre -k benchmark bench --workload b --load --keys 1000 --rate 500 --seconds 2\n"
@@ -397,7 +397,7 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       bench->add_option("--op", flags->op, "The operation: put, get, mixed, range, cas, add or register")
           ->type_name("NAME")
           ->check(CLI::IsMember({"put", "get", "mixed", "range", "cas", "add", "register"}));
-  bench->add_option("--workload", flags->workload, "A YCSB workload, a to f, in place of --op")
+  bench->add_option("--workload", flags->workload, "A YCSB workload, a to f, instead of --op")
       ->type_name("LETTER")
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}))
       ->excludes(op);
@@ -409,7 +409,7 @@ void AddBenchCommand(CLI::App& app, Session& session) {
   bench->add_flag("--load", flags->load, "Write every key once before measuring");
   bench
       ->add_option("--history", flags->history,
-                   "Record the calls of --op register or add, as EDN for Jepsen's checkers")
+                   "Record the operations of --op register or add, as EDN for Jepsen's checkers")
       ->type_name("FILE")
       ->check(NotEmpty())
       ->excludes("--workload");

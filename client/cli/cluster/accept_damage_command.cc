@@ -85,9 +85,9 @@ void AddAcceptDamageCommand(CLI::App& cluster, Session& session) {
       ->transform(NodeName());
   command->add_flag("--yes", flags->sure, "Do not ask for confirmation");
   Explain(*command,
-          "A node normally repairs damage from the other replicas. If some keys have no other replica, it "
-          "waits for your consent. The command first shows what may be lost, and asks.",
-          {{"Go on, when gyre cluster status advises it", "gyre cluster accept-damage node-2 --yes",
+          "A node normally repairs damage from the other replicas. If some keys have no other replica, the "
+          "node waits for this command, which shows what may be lost and asks for confirmation.",
+          {{"Accept the loss, when gyre cluster status advises it", "gyre cluster accept-damage node-2 --yes",
             Given::kDamage}});
   command->callback([&session, flags] { AcceptDamage(session, *flags); });
 }

@@ -40,13 +40,14 @@ void AddAcceptLossCommand(CLI::App& cluster, Session& session) {
   CLI::App* command = cluster.add_subcommand(
       "accept-loss", "Reopen linearizable keys after most of their replicas were lost");
   const auto sure = std::make_shared<bool>(false);
-  command->add_flag("--yes", *sure, "Go ahead, rather than only show what is at stake");
-  Explain(
-      *command,
-      "If most replicas of a linearizable key lose their disks, its latest value may be gone, so calls for "
-      "it fail. This command goes on with the values that are left. A lock may then have two holders, and a "
-      "counter may go back. First stop the programs that rely on them.",
-      {{"Go on, when gyre cluster status advises it", "gyre cluster accept-loss --yes", Given::kLostStores}});
+  command->add_flag("--yes", *sure, "Accept the loss, instead of only describing it");
+  Explain(*command,
+          "If most replicas of a linearizable key lose their disks, its latest value may be gone, so "
+          "requests for it fail. This command makes such keys available again, with the surviving values. A "
+          "lock may then have two holders, and a counter may revert to an older value. First stop the "
+          "programs that rely on them.",
+          {{"Accept the loss, when gyre cluster status advises it", "gyre cluster accept-loss --yes",
+            Given::kLostStores}});
   command->callback([&session, sure] { AcceptLoss(session, *sure); });
 }
 

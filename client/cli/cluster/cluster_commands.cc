@@ -280,7 +280,7 @@ void AddClusterCommands(CLI::App& app, Session& session) {
           {{"Compare the replicas", "gyre cluster digests"}});
   digests->callback([&session] { Digests(session); });
 
-  CLI::App* hints = cluster->add_subcommand("hints", "Show the writes that wait for nodes which missed them");
+  CLI::App* hints = cluster->add_subcommand("hints", "Show the hints (missed writes) waiting for delivery");
   const auto wait_hints = std::make_shared<bool>(false);
   hints->add_flag("--wait", *wait_hints, "Wait until the current hints are delivered");
   Explain(*hints,
@@ -289,13 +289,14 @@ void AddClusterCommands(CLI::App& app, Session& session) {
           {{"Wait until a restarted node has caught up", "gyre cluster hints --wait"}});
   hints->callback([&session, wait_hints] { Hints(session, *wait_hints); });
 
-  CLI::App* repair = cluster->add_subcommand("repair", "Compare all replicas now, and repair what differs");
+  CLI::App* repair =
+      cluster->add_subcommand("repair", "Compare all replicas now, and repair any differences");
   const auto wait = std::make_shared<bool>(false);
-  repair->add_flag("--wait", *wait, "Wait for the end, and show what was repaired");
+  repair->add_flag("--wait", *wait, "Wait for completion, and show what was repaired");
   const auto range = std::make_shared<std::optional<std::string>>();
   repair->add_option("--range", *range, "Only this range from gyre cluster digests (default all)")
       ->type_name("A:B");
-  Explain(*repair, "Nodes also do this by themselves (anti-entropy), so you need not schedule it.",
+  Explain(*repair, "Nodes also repair automatically (anti-entropy), so you do not need to schedule repairs.",
           {{"Repair now", "gyre cluster repair --wait"}});
   repair->callback([&session, wait, range] {
     Repair(session, *wait, *range ? std::optional(RangeOf(**range)) : std::nullopt);

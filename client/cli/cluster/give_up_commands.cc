@@ -157,9 +157,10 @@ void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<Give
   command.add_flag("--yes", flags->sure, "Do not ask for confirmation");
   Explain(command,
           details +
-              "\n\nA region that is only cut off goes on acknowledging writes, and this discards them."
-              "\n\nA node that was given up can never rejoin. So the command first shows what may be lost, "
-              "and asks. Without a terminal, or with -o json, it changes nothing unless you give --yes.\n\n" +
+              "\n\nA region that is only disconnected continues to acknowledge writes, and this command "
+              "discards them.\n\nA node that was declared dead can never rejoin, so the command shows what "
+              "may be lost and asks for confirmation. Without a terminal, or with -o json, it changes "
+              "nothing unless you give --yes.\n\n" +
               kNodeHelp,
           {example});
   command.callback([&session, flags] { GiveUpOrTakeOver(session, *flags); });
@@ -169,30 +170,31 @@ void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<Give
 
 void AddGiveUpCommands(CLI::App& cluster, Session& session) {
   CLI::App* give_up =
-      cluster.add_subcommand("give-up", "Declare nodes dead for good, so that nothing waits for them");
+      cluster.add_subcommand("give-up", "Declare nodes permanently dead, so that nothing waits for them");
   const auto lost = std::make_shared<GiveUpFlags>();
   give_up->add_option("NODE", lost->nodes, "The nodes that will never return")
       ->required()
       ->transform(NodeName());
-  AddDecision(
-      *give_up, session, lost,
-      "While a member is down, deleted keys stay on disk, and a rebalance may wait for it. Giving it up ends "
-      "the waiting. Its keys lack a replica until you replace or remove it with gyre cluster plan.\n"
-      "This needs a majority of the members. Without one, see gyre cluster take-over.",
-      {"Declare node-3 dead", "gyre cluster give-up node-3 --yes", Given::kDeadNode});
+  AddDecision(*give_up, session, lost,
+              "While a member is down, deleted keys stay on disk, and a rebalance may wait for it. Declaring "
+              "it dead unblocks both. Its keys have one replica fewer until you replace or remove it with "
+              "gyre cluster plan.\n"
+              "This needs a majority of the members. Without one, see gyre cluster take-over.",
+              {"Declare node-3 dead", "gyre cluster give-up node-3 --yes", Given::kDeadNode});
 
-  CLI::App* take_over =
-      cluster.add_subcommand("take-over", "Go on with the surviving nodes after losing a majority for good");
+  CLI::App* take_over = cluster.add_subcommand(
+      "take-over", "Continue with the surviving nodes after permanently losing a majority");
   const auto kept = std::make_shared<GiveUpFlags>();
   kept->take_over = true;
-  take_over->add_option("--keep", kept->nodes, "All surviving members; the others are given up")
+  take_over->add_option("--keep", kept->nodes, "All surviving members; the others are declared dead")
       ->type_name("NODE")
       ->required()
       ->transform(NodeName());
-  AddDecision(*take_over, session, kept,
-              "This is the last resort. First make sure that the other nodes are stopped for good, and not "
-              "just cut off. Afterwards, replace them with gyre cluster plan.",
-              {"Go on with node-1 alone", "gyre cluster take-over --keep node-1 --yes", Given::kOneNodeLeft});
+  AddDecision(
+      *take_over, session, kept,
+      "This is the last resort. First make sure that the other nodes are permanently stopped, and not just "
+      "unreachable. Afterwards, replace them with gyre cluster plan.",
+      {"Continue with only node-1", "gyre cluster take-over --keep node-1 --yes", Given::kOneNodeLeft});
 }
 
 }  // namespace gyre::cli

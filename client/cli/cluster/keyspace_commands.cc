@@ -156,7 +156,7 @@ void AddKeyspaceRules(CLI::App& command, KeyspaceFlags& flags, bool creates) {
   };
   command.add_option("NAME", flags.name, "The keyspace's name")->required();
   add("--r", flags.r, "REPLICAS", "Replicas that must answer a read: a number, one, quorum or all", "quorum");
-  add("--w", flags.w, "REPLICAS", "Replicas that must store a write, in the form of --r", "quorum");
+  add("--w", flags.w, "REPLICAS", "Replicas that must acknowledge a write; same values as --r", "quorum");
   add("--ttl", flags.ttl, "DURATION", "Expire values after this long, such as 7d; 0s means never", "0s");
   command.add_flag("--strict,!--sloppy", flags.strict,
                    std::string("Count only a key's own replicas, or fallback nodes too") +
@@ -167,7 +167,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
   const auto flags = std::make_shared<KeyspaceFlags>();
   CLI::App* create = keyspace.add_subcommand("create", "Create a keyspace");
   AddKeyspaceRules(*create, *flags, /*creates=*/true);
-  create->add_option("--n", flags->n, "Replicas of each key (default 3)")
+  create->add_option("--n", flags->n, "The replication factor (default 3)")
       ->type_name("COUNT")
       ->transform(WholeNumber(0, UINT32_MAX));
   create->add_option("--copies", flags->copies, "Replicas in each region, home first, as in east=3,west=3")
@@ -176,18 +176,18 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       ->excludes("--n");
   create
       ->add_option("--quorums", flags->quorums,
-                   "Count all copies (global, the default), or those in the client's region (local)")
+                   "Count replicas in all regions (global, the default), or in the client's region (local)")
       ->type_name("KIND")
       ->check(CLI::IsMember({"global", "local"}));
   create
       ->add_option(
           "--conflict", flags->conflict,
-          "How to settle concurrent writes: siblings, last-write-wins or linearizable (default siblings)")
+          "How to resolve concurrent writes: siblings, last-write-wins or linearizable (default siblings)")
       ->type_name("MODE")
       ->check(CLI::IsMember({"siblings", "last-write-wins", "linearizable"}));
   CLI::Option* until = create
                            ->add_option("--partition-until", flags->partition_until,
-                                        "Partition keys by their beginning, up to this separator")
+                                        "Partition keys by their prefix, up to this separator")
                            ->type_name("TEXT")
                            ->check(NotEmpty());
   CLI::Option* encoded = create
@@ -242,16 +242,16 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
   const auto flags = std::make_shared<KeyspaceFlags>();
   CLI::App* set = keyspace.add_subcommand("set", "Change a keyspace's quorums or time to live");
   AddKeyspaceRules(*set, *flags, /*creates=*/false);
-  Explain(
-      *set,
-      "What you leave out stays as it is. For copies in regions and local quorums, see gyre cluster plan.",
-      {{"Let one replica answer reads",
-        "gyre keyspace create thumbnails\n"
-        "gyre keyspace set thumbnails --r one"}});
+  Explain(*set,
+          "Settings that you omit are unchanged. For replication across regions and local quorums, see gyre "
+          "cluster plan.",
+          {{"Let one replica answer reads",
+            "gyre keyspace create thumbnails\n"
+            "gyre keyspace set thumbnails --r one"}});
   const CLI::Option* const strict = set->get_option("--strict");
   // Not hidden, and refused with the way to do it: data moves, so it is planned first.
   const auto n = std::make_shared<std::string>();
-  set->add_option("--n", *n, "Refused: use gyre cluster plan --keyspace-n NAME=N")
+  set->add_option("--n", *n, "Not supported here: use gyre cluster plan --keyspace-n NAME=N")
       ->type_name("COUNT")
       ->check(CLI::Validator(
           [](const std::string&) {
@@ -275,7 +275,7 @@ void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
   CLI::App* drop = keyspace.add_subcommand("drop", "Delete a keyspace and all its keys");
   drop->add_option("NAME", flags->name, "The keyspace to delete")->required();
   drop->add_flag("--yes", flags->sure, "Do not ask for confirmation");
-  Explain(*drop, "This cannot be undone. The command asks first, but only on a terminal.",
+  Explain(*drop, "This cannot be undone. The command asks for confirmation, but only on a terminal.",
           {{"Drop a keyspace", "gyre keyspace create scratch\ngyre keyspace drop scratch --yes"}});
   drop->callback([&session, flags] {
     // Scripts have no terminal, and go on as ever.
@@ -295,14 +295,15 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
   CLI::App* keyspace = app.add_subcommand("keyspace", "Create, list, change and drop keyspaces");
   keyspace->require_subcommand(1);
   Explain(*keyspace,
-          "A keyspace is a set of keys with its own rules for replication. Other commands use the keyspace "
+          "A keyspace is a set of keys with its own replication settings. Other commands use the keyspace "
           "\"default\", unless you give -k NAME.",
           {});
   AddKeyspaceCreate(*keyspace, session);
   AddKeyspaceSet(*keyspace, session);
   AddKeyspaceDrop(*keyspace, session);
-  CLI::App* list = keyspace->add_subcommand("list", "List the keyspaces and their rules");
-  Explain(*list, "Each key has N replicas. A read waits for R of them, and a write for W.",
+  CLI::App* list = keyspace->add_subcommand("list", "List the keyspaces and their settings");
+  Explain(*list,
+          "Each key has N replicas (the replication factor). A read waits for R of them, and a write for W.",
           {{"List all keyspaces", "gyre keyspace list"}});
   list->callback([&session] { List(session); });
 }

@@ -240,28 +240,29 @@ void AddMovesCommand(CLI::App& cluster, Session& session) {
       {{"Show the progress", "gyre cluster moves"}});
 
   CLI::App* pause = moves->add_subcommand("pause", "Pause the rebalance");
-  Explain(*pause, "Reads, writes and refills go on.",
-          {{"Pause, and go on later", "gyre cluster moves pause\ngyre cluster moves resume"}});
+  Explain(*pause, "Reads, writes and refills continue.",
+          {{"Pause, and resume later", "gyre cluster moves pause\ngyre cluster moves resume"}});
   pause->callback([&session] { Control(session, {.paused = true}); });
 
   CLI::App* resume = moves->add_subcommand("resume", "Resume a paused rebalance");
-  Explain(*resume, "", {{"Go on after a pause", "gyre cluster moves resume"}});
+  Explain(*resume, "", {{"Resume after a pause", "gyre cluster moves resume"}});
   resume->callback([&session] { Control(session, {.paused = false}); });
 
   CLI::App* abort =
-      moves->add_subcommand("abort", "Abort the rebalance, and go back to the earlier placement");
+      moves->add_subcommand("abort", "Abort the rebalance, and revert to the previous placement");
   Explain(*abort, "This needs a majority of the members.",
           {{"Undo the plan that is being applied", "gyre cluster moves abort", Given::kRebalance}});
   abort->callback([&session] { Abort(session); });
 
-  CLI::App* rate = moves->add_subcommand("rate", "Limit how fast each node sends and receives moving data");
+  CLI::App* rate =
+      moves->add_subcommand("rate", "Limit each node's transfer rate for rebalances and refills");
   const auto text = std::make_shared<std::string>();
-  rate->add_option("BYTES_PER_SECOND", *text, "The limit; 17179869184 lifts it")->required();
-  Explain(
-      *rate,
-      "Without a limit, nodes use the capacity that clients leave. Each row counts as at least 1024 bytes.",
-      {{"Allow 20 MB a second", "gyre cluster moves rate 20000000"},
-       {"Lift the limit", "gyre cluster moves rate 17179869184"}});
+  rate->add_option("BYTES_PER_SECOND", *text, "The limit; 17179869184 means unlimited")->required();
+  Explain(*rate,
+          "Without a limit, nodes use whatever capacity client requests leave free. Each row counts as at "
+          "least 1024 bytes.",
+          {{"Allow 20 MB a second", "gyre cluster moves rate 20000000"},
+           {"Remove the limit", "gyre cluster moves rate 17179869184"}});
   rate->callback([&session, text] { Control(session, {.bytes_per_second = RateOf(*text)}); });
   moves->callback([&session, moves] {
     if (moves->get_subcommands().empty()) Show(session);

@@ -240,7 +240,7 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
 }  // namespace
 
 void AddNodeCommands(CLI::App& app, Session& session) {
-  CLI::App* node = app.add_subcommand("node", "Inspect and maintain single nodes");
+  CLI::App* node = app.add_subcommand("node", "Inspect and maintain individual nodes");
   node->require_subcommand(1);
   Explain(*node, std::string(kNodeHelp) + "\nTo add, remove or replace a node, see gyre cluster plan --help.",
           {});
@@ -254,7 +254,7 @@ void AddNodeCommands(CLI::App& app, Session& session) {
     command->callback([&session, flags, run] { run(session, *flags); });
     return command;
   };
-  const std::string first = "the first that answers";
+  const std::string first = "the first to respond";
   const std::string all = "all members";
 
   Explain(*add("stats", "Show a node's load, disk use, and large or hot partitions", first, Stats),
@@ -262,11 +262,11 @@ void AddNodeCommands(CLI::App& app, Session& session) {
           {{"Look at one node", "gyre node stats --node node-2"},
            {"Pick some metrics", "gyre node stats | grep hints"}});
 
-  CLI::App* hot = add("hotkeys", "Show the keys that clients use most", all, PrintHotKeys);
+  CLI::App* hot = add("hotkeys", "Show the most frequently accessed keys", all, PrintHotKeys);
   hot->add_option("--limit", flags->limit, "Keys to show for each node (default 10)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 256));
-  Explain(*hot, "The numbers are estimates from a sample, in which recent calls count most.",
+  Explain(*hot, "The numbers are estimates from a sample, that gives recent requests the most weight.",
           {{"Show the top three of each node", "gyre node hotkeys --limit 3"}});
 
   CLI::App* dump = add("dump", "Show a key's record as one node stores it", first, Dump);
@@ -274,7 +274,8 @@ void AddNodeCommands(CLI::App& app, Session& session) {
   dump->add_option("--key-base64", flags->key_base64, "The key in base64, if it is binary")
       ->type_name("BASE64")
       ->check(NotEmpty());
-  Explain(*dump, "It asks no other replica and repairs nothing, so it shows whether replicas differ.",
+  Explain(*dump,
+          "This command reads from one node and does no read repair, so you can use it to compare replicas.",
           {{"See what node-2 holds", "gyre node dump greeting --node node-2"}});
 
   Explain(*add("verify", "Check the data on disk for damage now", all, Verify),
@@ -282,8 +283,8 @@ void AddNodeCommands(CLI::App& app, Session& session) {
           "on a large store. The exit code is 1 if there is damage.",
           {{"Check one node", "gyre node verify --node node-2"}});
 
-  Explain(*add("compact", "Free the disk space of deleted and replaced values now", all, CompactNodes),
-          "One node after the other rewrites its files. The command waits, however long that takes.",
+  Explain(*add("compact", "Reclaim the disk space of deleted and overwritten values now", all, CompactNodes),
+          "The nodes rewrite their files one at a time. The command waits for them, with no timeout.",
           {{"Compact one node", "gyre node compact --node node-2"}});
 }
 

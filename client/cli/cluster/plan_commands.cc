@@ -298,27 +298,27 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
 
 void ExplainPlan(CLI::App& plan) {
   Explain(plan,
-          std::string("Planning changes nothing. Save the plan with --out, and carry it out with gyre "
-                      "cluster apply. One plan may have several changes.\n\n"
+          std::string("Planning changes nothing. Save the plan with --out, and run it with gyre cluster "
+                      "apply. One plan may have several changes.\n\n"
                       "To add or replace a node, first start the new one. Give it the settings of a member, "
                       "but its own name and addresses, and an empty data directory. Its seeds are the peer "
                       "addresses of members, and its cluster.bootstrap_expect must not be 1. For example, "
-                      "beside three members on this machine:\n"
+                      "with three members running on this machine:\n"
                       "  gyred --node.name=node-4 --node.data_dir=node-4 --cluster.seeds=127.0.0.1:7401 \\\n"
                       "    --cluster.bootstrap_expect=3 --listen.client=127.0.0.1:7430 \\\n"
                       "    --listen.peer=127.0.0.1:7431 --listen.http=127.0.0.1:7432\n"
-                      "In a cluster from deploy/local, run deploy/local add instead. Go on when gyre cluster "
-                      "status lists the new node.\n\n") +
+                      "In a cluster from deploy/local, run deploy/local add instead. Continue when gyre "
+                      "cluster status lists the new node.\n\n") +
               kNodeHelp +
               " A new node may have the name of the member that it replaces.\n\n"
-              "With regions, a plan changes either members or copies. --copies leaves other regions as they "
-              "are, and west=0 removes the copies there. In --copies, --quorums and --home, a NAME such as "
-              "'dynamodb*' means all keyspaces that begin so.",
-          {{"Add node-4, once it runs",
+              "With regions, a plan changes either members or replication factors. --copies leaves unlisted "
+              "regions unchanged, and west=0 removes the replicas in west. In --copies, --quorums and "
+              "--home, a NAME such as 'dynamodb*' matches all keyspaces with that prefix.",
+          {{"Add node-4, once it is running",
             "gyre cluster plan --add node-4 --out plan.json\n"
             "gyre cluster apply plan.json --wait",
             Given::kNewNode},
-           {"Replace node-3, which is dead for good, with node-4",
+           {"Replace node-3, which has failed permanently, with node-4",
             "gyre cluster give-up node-3 --yes\n"
             "gyre cluster plan --replace node-3=node-4 --out plan.json\n"
             "gyre cluster apply plan.json --wait",
@@ -340,20 +340,20 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
                        const char* help) {
     return plan->add_option(name, values, help)->type_name(form)->allow_extra_args(false)->check(NotEmpty());
   };
-  add("--add", flags->add, "NODE", "Make a running node a member")->allow_extra_args();
-  add("--remove", flags->remove, "NODE", "Remove a member, and move its data to the others")
+  add("--add", flags->add, "NODE", "Add a running node to the cluster")->allow_extra_args();
+  add("--remove", flags->remove, "NODE", "Decommission a member, and move its data to the others")
       ->allow_extra_args();
-  add("--replace", flags->replace, "OLD=NEW", "Put a new node in the place of a member, dead or alive");
+  add("--replace", flags->replace, "OLD=NEW", "Replace a live or dead member with a new node");
   add("--weight", flags->weight, "NODE=WEIGHT", "Set a member's relative share of the keys, 1 to 1000");
   add("--zone", flags->zone, "NODE=ZONE", "Set a member's zone, such as its rack");
   add("--tokens", flags->tokens, "NODE=COUNT", "Set a member's number of tokens, 1 to 4096");
-  add("--keyspace-n", flags->keyspace_n, "NAME=N", "Set a keyspace's number of replicas, 1 to 8");
+  add("--keyspace-n", flags->keyspace_n, "NAME=N", "Set a keyspace's replication factor, 1 to 8");
   add("--copies", flags->copies, "NAME:COPIES",
-      "Set a keyspace's copies in some regions, as in carts:west=3");
+      "Set a keyspace's replication factor per region, as in carts:west=3");
   add("--quorums", flags->quorums, "NAME:KIND", "Make a keyspace's quorums local to each region, or global");
   add("--home", flags->home, "NAME:REGION", "Set a keyspace's home region");
   plan->add_option("--name-region", flags->name_region,
-                   "Rename the region of the members without node.region")
+                   "Rename the region of members that have no node.region")
       ->type_name("REGION")
       ->check(NotEmpty());
   plan->add_option("--out", flags->out, "Save the plan for gyre cluster apply")
@@ -366,20 +366,22 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
     bool wait = false;
     bool force = false;
   };
-  CLI::App* apply = cluster.add_subcommand("apply", "Carry out a plan, and start moving its data");
+  CLI::App* apply = cluster.add_subcommand("apply", "Apply a plan, and start moving data");
   const auto how = std::make_shared<ApplyFlags>();
   apply->add_option("FILE", how->file, "The file from gyre cluster plan --out, or - for standard input")
       ->required();
   apply->add_flag("--wait", how->wait, "Wait until all data has moved, and removed nodes may be stopped");
-  apply->add_flag("--force", how->force, "Accept losing the keys that only dead, removed nodes hold");
-  Explain(*apply,
-          "Reads and writes go on while data moves. gyre cluster moves shows the progress, and can pause or "
-          "abort it. Ctrl-C only ends the wait.\n"
-          "If members or keyspaces have changed since the plan was made, it is refused: plan again.",
-          {{"Add node-4",
-            "gyre cluster plan --add node-4 --out plan.json\n"
-            "gyre cluster apply plan.json --wait",
-            Given::kNewNode}});
+  apply->add_flag("--force", how->force,
+                  "Accept losing keys stored only on dead nodes that the plan removes");
+  Explain(
+      *apply,
+      "Reads and writes continue while data moves. gyre cluster moves shows the progress, and can pause or "
+      "abort it. Ctrl-C only ends the wait.\n"
+      "If members or keyspaces have changed since the plan was made, the plan is rejected: create a new one.",
+      {{"Add node-4",
+        "gyre cluster plan --add node-4 --out plan.json\n"
+        "gyre cluster apply plan.json --wait",
+        Given::kNewNode}});
   apply->callback([&session, how] { Apply(session, how->file, how->wait, how->force); });
 }
 

@@ -116,7 +116,7 @@ void AddRingCommand(CLI::App& cluster, Session& session) {
   CLI::App* ring = cluster.add_subcommand("ring", "Show each member's tokens and its share of the keys");
   Explain(*ring,
           "Keys are hashed onto a ring. Each member has several positions on it, which are called tokens.",
-          {{"Show where the tokens lie", "gyre cluster ring"},
+          {{"Show the token distribution", "gyre cluster ring"},
            {"Also list every token, on a terminal", "gyre cluster ring --wide"}});
   ring->callback([&session] { ShowRing(session); });
 }

@@ -129,25 +129,26 @@ void AddStatusCommand(CLI::App& cluster, Session& session) {
       status->add_flag("--check", flags->check, "Exit with 0 if healthy, 5 if unavailable, and 1 otherwise");
   CLI::Option* const wait =
       status->add_flag("--wait", flags->wait, "Wait until the cluster is healthy; implies --check");
-  status->add_option("--max-wait", flags->max_wait, "End --wait after this long (default 5m)")
+  status->add_option("--max-wait", flags->max_wait, "The timeout for --wait (default 5m)")
       ->type_name("DURATION")
       ->needs(wait);
   status->add_flag("--watch", flags->watch, "Refresh every two seconds, until Ctrl-C")
       ->excludes(check)
       ->excludes(wait);
-  Explain(
-      *status,
-      "The verdict is one of:\n"
-      "  healthy      All members are up and serve. There may be warnings.\n"
-      "  recovering   Hints, a refill or a rebalance are under way, and end by themselves.\n"
-      "  degraded     Something needs you, but every key has a quorum.\n"
-      "  unavailable  Some keys cannot be read or written.\n"
-      "Each problem comes with what to do. In a pipe, the table comes first, and has more columns.",
-      {{"See how the cluster is", "gyre cluster status"},
-       {"Go on in a script once a restarted node has caught up", "gyre cluster status --wait --max-wait 10m"},
-       {"Raise an alarm unless it is healthy",
-        "gyre cluster status --check >/dev/null || echo 'Gyre needs attention'"},
-       {"Print only the verdict", "gyre cluster status -o json | jq -r .verdict"}});
+  Explain(*status,
+          "The verdict is one of:\n"
+          "  healthy      All members are up and serving. There may be warnings.\n"
+          "  recovering   Hints, a refill or a rebalance are in progress; no action is needed.\n"
+          "  degraded     An operator must act, but every key has a quorum.\n"
+          "  unavailable  Some keys cannot be read or written.\n"
+          "Each problem is listed with the steps to fix it. In a pipe, the table comes first, and has more "
+          "columns.",
+          {{"Check the cluster's health", "gyre cluster status"},
+           {"In a script, wait until a restarted node has caught up",
+            "gyre cluster status --wait --max-wait 10m"},
+           {"Raise an alert unless the cluster is healthy",
+            "gyre cluster status --check >/dev/null || echo 'Gyre needs attention'"},
+           {"Print only the verdict", "gyre cluster status -o json | jq -r .verdict"}});
   status->callback([&session, flags] {
     if (flags->watch) return WatchStatus(session);
     if (flags->wait) return AwaitHealth(session, flags->max_wait);

@@ -200,7 +200,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
       ->type_name("KEY")
       ->check(NotEmpty());
   range->add_option("--to", options.to, "List only keys below this one")->type_name("KEY")->check(NotEmpty());
-  range->add_flag("--base64", flags->base64, "Take the prefix and keys as base64");
+  range->add_flag("--base64", flags->base64, "Interpret the prefix and keys as base64");
   range->add_option("--limit", options.limit, "List at most this many keys (default: all)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, INT64_MAX));
@@ -209,7 +209,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   CLI::Option* keys = range->add_flag("--keys-only", options.keys_only, "Omit the values");
   CLI::Option* count = range->add_flag("--count", flags->count, "Print only the number of keys");
   CLI::Option* latest =
-      range->add_flag("--latest", flags->latest, "Of conflicting values, print only the latest");
+      range->add_flag("--latest", flags->latest, "Print only the latest of a key's siblings");
   CLI::Option* sum = range->add_flag("--sum", flags->sum, "Print only the sum of the keys' latest values")
                          ->excludes(keys, count);
   CLI::Option* erase = range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")
@@ -222,7 +222,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
           "applies to --delete.",
           {{"List a customer's orders", "gyre -k orders range customer42/"},
            {"List the last ten", "gyre -k orders range customer42/ --reverse --limit 10"},
-           {"Count those of January",
+           {"Count the orders from January",
             "gyre -k orders range --from customer42/2026-01 --to customer42/2026-02 --count"},
            {"Record two sales, and add them up",
             "gyre -k orders put sold-may/order-812 3\n"
@@ -288,8 +288,8 @@ void AddBulkCommands(CLI::App& app, Session& session) {
         ->transform(WholeNumber(0, INT64_MAX));
     scan->add_flag("--keys-only", flags->keys_only, "Omit the values");
     Explain(*scan,
-            "Keys come in the order of their hashes. A scan reads the whole keyspace even with --prefix, "
-            "unless the prefix names a partition. For sorted keys, use gyre range.",
+            "Keys are listed in hash order. A scan reads the whole keyspace even with --prefix, unless the "
+            "prefix names a partition. For sorted keys, use gyre range.",
             {{"Look at a few keys", "gyre scan --limit 10"},
              {"Count the keys with a prefix", "gyre scan --prefix user: --keys-only | wc -l"}});
     scan->callback([&session, flags] { Scan(session, *flags); });

@@ -45,7 +45,7 @@ struct Flags {
 
 void AddKey(CLI::App& command, Flags& flags) {
   flags.first_given = command.add_option("KEY", flags.first, "The key")->option_text("KEY");
-  command.add_option("--key-base64", flags.key_base64, "A binary key, in place of KEY")
+  command.add_option("--key-base64", flags.key_base64, "A binary key, instead of KEY")
       ->type_name("BASE64")
       ->check(NotEmpty());
 }
@@ -59,7 +59,7 @@ void AddKeys(CLI::App& command, Flags& flags) {
                           ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
                           ->allow_extra_args(false)
                           ->expected(kMany, CLI::detail::expected_max_vector_size);
-  command.add_option("--key-base64", flags.key_base64, "A binary key, in place of KEY")
+  command.add_option("--key-base64", flags.key_base64, "A binary key, instead of KEY")
       ->type_name("BASE64")
       ->check(NotEmpty());
   command.add_option("--from", flags.from, "Read the keys from a file, one per line; - is stdin")
@@ -366,11 +366,11 @@ void AddKeyCommands(CLI::App& app, Session& session) {
                             ->type_name("FILE")
                             ->check(NotEmpty());
     flags->value_base64_given =
-        put->add_option("--value-base64", flags->value_base64, "A binary value, in place of VALUE")
+        put->add_option("--value-base64", flags->value_base64, "A binary value, instead of VALUE")
             ->type_name("BASE64");
     AddReplicas(*put, *flags, "-w");
     put->add_option("--context", flags->context,
-                    "Replace only the values that the get or put with this context saw")
+                    "Replace only the values covered by this context, from an earlier get or put")
         ->type_name("CONTEXT")
         ->check(NotEmpty());
     put->add_option("--ttl", flags->ttl,
@@ -386,11 +386,11 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     Explain(
         *put,
         "A plain put overwrites the key. To change a value that others may be changing too, read it with "
-        "gyre get -o json, and pass its context to --context. A value that was written in between then stays "
-        "as a sibling, and is not lost. gyre help get shows how to resolve siblings.\n"
+        "gyre get -o json, and pass its context to --context. If another client writes in the meantime, both "
+        "values are then kept as siblings. gyre help get shows how to resolve siblings.\n"
         "\n"
-        "--if-absent and --if-version need a linearizable keyspace. There, gyre get -o json shows the "
-        "version.",
+        "--if-absent and --if-version need a linearizable keyspace. In such a keyspace, gyre get -o json "
+        "shows the version.",
         {{"Write a key", "gyre put greeting hello"},
          {"Write a value from a pipe, and let it expire in an hour", "date | gyre put last-seen - --ttl 1h"},
          {"Claim a name, in the linearizable keyspace \"locks\"",
@@ -422,7 +422,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
             {{"Create a keyspace for counters, and add 5 to one",
               "gyre keyspace create inventory --conflict linearizable\n"
               "gyre -k inventory add apples 5"},
-             {"Take 2, but never go below zero", "gyre -k inventory add apples -2 --lowest 0"}});
+             {"Subtract 2, but never go below zero", "gyre -k inventory add apples -2 --lowest 0"}});
     add->callback([&session, flags] { Add(session, *flags); });
   }
   {
@@ -431,7 +431,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     AddKeys(*get, *flags);
     AddReplicas(*get, *flags, "-r");
     get->add_flag("--siblings", flags->siblings, "Print all conflicting values, one per line");
-    get->add_flag("--latest", flags->latest, "Of conflicting values, print only the latest")
+    get->add_flag("--latest", flags->latest, "Print only the latest of a key's siblings")
         ->excludes("--siblings");
     Explain(*get,
             "For one key, get prints the exact bytes of its value. For several, it prints one line of JSON "
@@ -439,7 +439,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
             "\n"
             "When two clients write a key concurrently, Gyre keeps both values as siblings. A plain get then "
             "exits with 4, and shows them with a context. To resolve them, put the value that you want with "
-            "that context. It replaces exactly the siblings that you read.",
+            "that context. That put replaces exactly the siblings that you read.",
             {{"Read a key", "gyre get greeting"},
              {"List the siblings of a key", "gyre get cart --siblings"},
              {"Read the latest sibling, and ignore the others", "gyre get cart --latest"},
@@ -459,7 +459,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     del->add_flag("--yes", flags->sure, "Do not ask for confirmation");
     AddReplicas(*del, *flags, "-w");
     del->add_option("--context", flags->context,
-                    "Delete only the values that this context has seen; last-write-wins ignores it")
+                    "Delete only the values covered by this context; last-write-wins ignores it")
         ->type_name("CONTEXT")
         ->check(NotEmpty());
     AddIfVersion(*del, *flags);
@@ -478,8 +478,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     CLI::App* locate = app.add_subcommand("locate", "Show which nodes hold a key");
     AddKey(*locate, *flags);
     Explain(*locate,
-            "The primary nodes are the replicas of the key. While one of them is down, a fallback node takes "
-            "its writes, and hands them over later. The key need not exist.",
+            "The primary nodes are the replicas of the key. While one of them is down, a fallback node "
+            "stores its writes as hints, and delivers them later. The key need not exist.",
             {{"Find the replicas of a key", "gyre locate greeting"}});
     locate->callback([&session, flags] { Locate(session, *flags); });
   }

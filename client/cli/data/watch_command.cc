@@ -98,7 +98,7 @@ void AddWatchCommand(CLI::App& app, Session& session) {
   watch->add_option("--prefix", flags->prefix, "Only keys with this prefix")
       ->type_name("PREFIX")
       ->excludes(key);
-  watch->add_flag("--base64", flags->base64, "Take the prefix and keys as base64");
+  watch->add_flag("--base64", flags->base64, "Interpret the prefix and keys as base64");
   watch->add_flag("--from-now", flags->from_now, "Skip the initial listing");
   watch->add_option("--limit", flags->limit, "Exit after this many puts and deletes")
       ->type_name("COUNT")
@@ -106,8 +106,8 @@ void AddWatchCommand(CLI::App& app, Session& session) {
   Explain(*watch,
           "Each line is an event. \"put\" and \"delete\" give the latest state of a key, so quick changes "
           "may be merged. \"reset\" begins a listing of all watched keys, and \"listed\" ends it. The "
-          "listing is repeated whenever a change may have been missed. While changes may be late, a line on "
-          "stderr says why.",
+          "listing is repeated whenever a change may have been missed. If changes may be delayed, a message "
+          "on stderr gives the reason.",
           {{"Follow all keys with a prefix", "gyre watch --prefix config/", Given::kInterrupt},
            {"Wait until a key exists", "gyre watch greeting --limit 1"}});
   watch->callback([&session, flags] { WatchKeys(session, *flags); });

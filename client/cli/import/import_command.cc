@@ -229,7 +229,7 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty())
       ->excludes("--key-field");
   CLI::Option* const no_header = command->add_flag("--no-header", flags->form.no_header,
-                                                   "The table has no header; call its columns 1, 2, ...");
+                                                   "The table has no header; number its columns 1, 2, ...");
   command->add_option("--columns", flags->columns, "The table has no header; give its columns these names")
       ->type_name("NAME,...")
       ->check(NotEmpty())
@@ -256,7 +256,7 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->type_name("FIELD")
       ->allow_extra_args(false)
       ->check(NotEmpty());
-  command->add_option("--encoding", flags->encoding, "The file's encoding, as iconv names it (default UTF-8)")
+  command->add_option("--encoding", flags->encoding, "The file's encoding, as an iconv name (default UTF-8)")
       ->type_name("NAME")
       ->check(NotEmpty());
   command->add_flag("--dry-run", flags->dry_run, "Check the file and show its first rows, but write nothing");

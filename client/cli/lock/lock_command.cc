@@ -222,7 +222,8 @@ void AddLockCommand(CLI::App& app, Session& session) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->allow_extra_args(false)
       ->expected(kManyWords, CLI::detail::expected_max_vector_size);
-  lock->add_option("--ttl", flags->ttl, "How long the lock outlives a dead holder: 5s to 24h (default 15s)")
+  lock->add_option("--ttl", flags->ttl,
+                   "How long the lock lasts after its holder dies: 5s to 24h (default 15s)")
       ->type_name("DURATION")
       ->check(NotEmpty());
   lock->add_option("--wait", flags->wait, "How long to wait for the lock; 0 tries once (default: no limit)")
@@ -237,7 +238,7 @@ void AddLockCommand(CLI::App& app, Session& session) {
       ->type_name("DURATION")
       ->check(NotEmpty());
   lock->add_option("-E,--conflict-exit-code", flags->conflict_exit_code,
-                   "The exit code if the lock is taken (default 4)")
+                   "The exit code if another client holds the lock (default 4)")
       ->type_name("CODE")
       ->transform(WholeNumber(0, 255));
   Explain(
@@ -247,8 +248,8 @@ void AddLockCommand(CLI::App& app, Session& session) {
       "The program finds its fencing token in GYRE_LOCK_TOKEN. If the lock cannot be renewed, the program "
       "gets SIGTERM, and then SIGKILL before another client can take the lock.\n"
       "\n"
-      "The exit code is the program's. It is 4 if the lock is still taken after --wait, and 6 if the lock "
-      "was lost.",
+      "The exit code is the program's. It is 4 if another client still holds the lock after --wait, and 6 if "
+      "the lock was lost.",
       {{"Run a program on one machine at a time", "gyre -k locks lock deploy -- printenv GYRE_LOCK_TOKEN"},
        {"In a cron job, skip this run if another machine holds the lock",
         "gyre -k locks lock nightly --wait 0 -E 0 -- gyre export nightly.jsonl"}});

@@ -39,9 +39,9 @@ void AddCanRestartCommand(CLI::App& cluster, Session& session) {
   const auto asked = std::make_shared<RestartQuestion>();
   AddRestartOptions(*command, *asked);
   Explain(*command,
-          std::string("It stops no node. The exit code is 0 if the restart is safe, and otherwise 1, with "
-                      "the reason. It reserves nothing, so where several programs may stop nodes, use gyre "
-                      "cluster claim-stop.\n") +
+          std::string("This command does not stop any node. The exit code is 0 if the restart is safe, and "
+                      "otherwise 1, with the reason. It reserves nothing, so if several programs may stop "
+                      "nodes, use gyre cluster claim-stop.\n") +
               kNodeHelp,
           {{"Wait until node-2 may stop", "gyre cluster can-restart node-2 --wait"},
            {"Wait until a whole zone may stop", "gyre cluster can-restart --zone b --wait"}});

@@ -145,8 +145,8 @@ void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
   command.add_option("--zone", asked.zone, "Check all members of this zone together")
       ->type_name("ZONE")
       ->excludes(nodes);
-  command.add_flag("--wait", asked.wait, "Wait until it is safe, unless waiting cannot help");
-  command.add_option("--except", asked.except, "Accept that calls to this keyspace may fail")
+  command.add_flag("--wait", asked.wait, "Wait until stopping is safe; fail if waiting cannot help");
+  command.add_option("--except", asked.except, "Allow requests to this keyspace to fail")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }

@@ -202,17 +202,17 @@ class MemberSetting {
 
 void AddSetMembersCommand(CLI::App& cluster, Session& session) {
   CLI::App* command =
-      cluster.add_subcommand("set-members", "Add and remove nodes until just these are members");
+      cluster.add_subcommand("set-members", "Add and remove nodes to match a list of members");
   const auto flags = std::make_shared<SetMembersFlags>();
   Declaration& declared = flags->declared;
   command->add_option("NODE", declared.nodes, "All nodes that should be members")
       ->required()
       ->transform(NodeName());
   command->add_flag("--replace-empty", declared.replace_empty,
-                    "Give up and replace a member that came back with an empty disk");
+                    "Declare dead and replace a member that restarted with an empty disk");
   command->add_flag("--allow-fewer-copies", declared.allow_fewer_copies,
                     "Allow shrinking to fewer members than a keyspace's N");
-  command->add_option("--only-region", declared.region, "Leave the members of other regions as they are")
+  command->add_option("--only-region", declared.region, "Change only the members of this region")
       ->type_name("REGION")
       ->check(NotEmpty());
   command->add_option("--wait-for", flags->wait_for, "Fail after being blocked for this long (default 5m)")
@@ -220,8 +220,8 @@ void AddSetMembersCommand(CLI::App& cluster, Session& session) {
   command->add_flag("--dry-run", flags->dry_run, "Show the plan, change nothing, and do not wait");
   Explain(*command,
           "Every member that is not listed is removed. The command waits until all listed nodes are known, "
-          "applies one plan, and waits until the data has moved. After exit code 0 you may switch the other "
-          "nodes off. Ctrl-C only ends the wait, and you can run it again at any time.\n"
+          "applies one plan, and waits until the data has moved. After exit code 0 you can shut down the "
+          "removed nodes. Ctrl-C only ends the wait, and you can run it again at any time.\n"
           "A NODE is a name, an address HOST:PORT, or at least 8 digits of an id. gyre cluster plan --help "
           "shows how to start a new node.",
           {{"Grow to four nodes", "gyre cluster set-members node-1 node-2 node-3 node-4", Given::kNewNode},

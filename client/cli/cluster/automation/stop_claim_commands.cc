@@ -190,25 +190,26 @@ void AddHolderOption(CLI::App& command, std::string& holder, const std::string& 
 }  // namespace
 
 void AddStopClaimCommands(CLI::App& cluster, Session& session) {
-  CLI::App* claim = cluster.add_subcommand("claim-stop", "Reserve a turn for some nodes to stop");
+  CLI::App* claim = cluster.add_subcommand(
+      "claim-stop", "Reserve nodes for a restart, so that concurrent restarts keep quorum");
   const auto flags = std::make_shared<ClaimFlags>();
   AddRestartOptions(*claim, flags->asked);
-  claim->add_flag("--self", flags->asked.self, "Claim for the node at the only endpoint, from its stop hook")
+  claim->add_flag("--self", flags->asked.self, "Reserve the node given as the only endpoint; for stop hooks")
       ->excludes("NODE")
       ->excludes("--zone");
-  claim->add_option("--for", flags->lasts, "The time in which you will stop them, up to 1h (default 60s)")
+  claim->add_option("--for", flags->lasts, "How long the reservation lasts, up to 1h (default 60s)")
       ->type_name("DURATION");
   AddHolderOption(*claim, flags->holder,
-                  "Your name in the status; repeat it to renew a claim (default: random)");
-  Explain(
-      *claim,
-      std::string("It checks what can-restart checks. From then on, other claims count these nodes as down. "
-                  "It stops no node: do that when the exit code is 0. The code is 1 if they must not stop "
-                  "now, and 5 if one cannot be reached for 15 seconds. A claim ends when its node stops, "
-                  "or a few seconds after --for.\n") +
-          kNodeHelp,
-      {{"Wait for node-2's turn, and then give it back without a restart",
-        "gyre cluster claim-stop node-2 --wait\ngyre cluster release-stop node-2"}});
+                  "Your name in the status; reuse it to renew a reservation (default: random)");
+  Explain(*claim,
+          std::string(
+              "This command runs the same check as can-restart, and then reserves the nodes, so that later "
+              "checks by claim-stop count them as down. It does not stop them: do that yourself if the exit "
+              "code is 0. The exit code is 1 if they must not stop now, and 5 if one is unreachable for 15 "
+              "seconds. A reservation (a claim) ends when its node stops, or a few seconds after --for.\n") +
+              kNodeHelp,
+          {{"Reserve node-2, and then release it without a restart",
+            "gyre cluster claim-stop node-2 --wait\ngyre cluster release-stop node-2"}});
   claim->callback([&session, flags] {
     const RestartQuestion& asked = flags->asked;
     if (asked.nodes.empty() && !asked.zone && !asked.self) throw CLI::RequiredError("NODE, --zone or --self");
@@ -217,17 +218,15 @@ void AddStopClaimCommands(CLI::App& cluster, Session& session) {
     StopClaiming(session, *flags).Run();
   });
 
-  CLI::App* release = cluster.add_subcommand("release-stop", "End the claim of nodes that will not stop");
+  CLI::App* release = cluster.add_subcommand("release-stop", "Cancel a reservation made with claim-stop");
   const auto which = std::make_shared<ClaimFlags>();
-  release->add_option("NODE", which->asked.nodes, "The nodes that keep running")
-      ->required()
-      ->transform(NodeName());
-  AddHolderOption(*release, which->holder, "End only this holder's claims (default: any claim)");
+  release->add_option("NODE", which->asked.nodes, "The nodes to release")->required()->transform(NodeName());
+  AddHolderOption(*release, which->holder, "Cancel only this holder's reservations (default: all)");
   Explain(*release,
-          std::string("Make sure that the holder will not stop them after all, because other nodes may now "
-                      "take their turn. It also succeeds if there is no claim.\n") +
+          std::string("Make sure that the holder will no longer stop these nodes, because other nodes can "
+                      "now be reserved. The command also succeeds if there is no reservation.\n") +
               kNodeHelp,
-          {{"End a claim that an interrupted script has left", "gyre cluster release-stop node-2"}});
+          {{"Cancel a reservation left by an interrupted script", "gyre cluster release-stop node-2"}});
   release->callback([&session, which] { ReleaseStops(session, *which); });
 }
 
