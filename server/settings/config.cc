@@ -376,18 +376,18 @@ data in ./gyre-data. For a new cluster of three, start each node with cluster.bo
 and with the peer addresses of the others in cluster.seeds.
 
 To add a node later, start it with an empty data directory and cluster.seeds. It holds no data until
-a plan adds it, or lets it replace a dead node: see gyre help cluster plan. If no seed tells it of a
-cluster within five seconds, it forms its own, unless cluster.bootstrap_expect is above 1.
+a plan adds it, or replaces a dead node with it: see gyre help cluster plan. If no seed reports a
+cluster within five seconds, the node forms a new one, unless cluster.bootstrap_expect is above 1.
 
-Across machines, set listen.client and listen.peer to addresses that the others can reach. That
+On several machines, set listen.client and listen.peer to addresses that the others can reach. That
 needs TLS (security.ca, security.certificate and security.key), or security.allow_insecure=true.
 
 Options:
   --config FILE     Read settings from a TOML file; later files override earlier ones
   --print-config    Print the effective settings, and where each came from
-  --check-config    Check the settings and the TLS files; exit with 0, or with 2 and the reason
+  --check-config    Check the settings and the TLS files; exit with 2 if they are invalid
   --print-identity  Print this node's id, which its certificate must name; create it if needed
-  --accept-damage   Rebuild a store that does not open, without its unreadable rows, and exit
+  --accept-damage   Rebuild a store that fails to open, dropping its unreadable rows, and exit
   --version         Print the version
   -h, --help        Show this help
 
@@ -395,7 +395,7 @@ Examples:
   # Start a cluster of one node
   gyred --node.name=node-1 --node.data_dir=data-1
 
-  # Start a second node. On the same machine, it needs ports of its own
+  # Start a second node. On the same machine, it needs different ports
   gyred --node.name=node-2 --node.data_dir=data-2 \
     --cluster.seeds=127.0.0.1:7401 --cluster.bootstrap_expect=2 \
     --listen.client=127.0.0.1:7410 --listen.peer=127.0.0.1:7411 --listen.http=127.0.0.1:7412

@@ -49,10 +49,10 @@ std::span<const Setting> Settings() {
              "directory of this node's identity and store; created on first start",
              [](Config& c, const Value& v) { Take(v, c.node.data_dir); }),
       Plain("node.name", kNodeNameOrNothing, "",
-            "what the status, logs and commands call this node; if empty, the host's name",
+            "this node's name in the status, logs and commands; if empty, the host name",
             [](Config& c, const Value& v) { c.node.name = v.text.empty() ? NameOfThisHost() : v.text; }),
       Plain("node.region", kRegionOrNothing, "",
-            "the site of this node, in a cluster that spans several; it counts only when the node joins",
+            "this node's datacenter in a multi-region cluster; takes effect only when the node joins",
             [](Config& c, const Value& v) { c.node.region = v.text == kDefaultRegion ? "" : v.text; }),
       Within("node.zone", kText, "", 0, 64,
              "failure domain, such as a rack; a key's replicas go to different zones where possible",
@@ -61,16 +61,16 @@ std::span<const Setting> Settings() {
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
-             "name of the machine, equal on all its nodes; if empty, the kernel's boot id stands for it. If "
-             "set, a layout that needlessly puts two replicas on this machine is refused",
+             "machine name, the same for all nodes on it; if empty, the kernel's boot id is used. If set, a "
+             "layout that needlessly puts two replicas on this machine is refused",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
-             "number of nodes on this machine; divides the memory, disk and cores that this node counts on. "
-             "Above 1, layouts are refused as with node.machine",
+             "number of nodes on this machine; this node assumes an equal share of the memory, disk and "
+             "cores. Above 1, layouts are refused as with node.machine",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
-            "once removed, exit, and start as a new node next time; a store that still holds data is moved "
-            "aside",
+            "exit after removal from the cluster, and restart as a new node; a store that still holds data "
+            "is moved aside",
             [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
 
       Plain("listen.client", kAddress, "127.0.0.1:7400", "address for clients and operators",
@@ -94,23 +94,21 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster; set the same on each. If unset, a new node asks its "
-             "seeds for their cluster first",
+             "number of nodes that form a new cluster; use the same value on each. If unset, a new node asks "
+             "its seeds for their cluster first",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
-      Plain(
-          "cluster.ignore_take_over", kSwitch, "false",
-          "serve although the cluster was taken over without this node, to export its data or undo a mistake",
-          [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
+      Plain("cluster.ignore_take_over", kSwitch, "false",
+            "keep serving after a take-over that excluded this node, to export its data or undo a mistake",
+            [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
 
-      Choice(
-          "storage.durability", "disk", {"disk", "memory"},
-          "what an acknowledged write survives: disk = loss of power, memory = a crash of the process only",
-          [](Config& c, const Value& v) {
-            c.storage.durability = v.number == 0 ? Durability::kDisk : Durability::kMemory;
-          }),
+      Choice("storage.durability", "disk", {"disk", "memory"},
+             "what an acknowledged write survives: disk = power loss, memory = only a process crash",
+             [](Config& c, const Value& v) {
+               c.storage.durability = v.number == 0 ? Durability::kDisk : Durability::kMemory;
+             }),
       Within("storage.memory", kMemory, "25%", 16 * kMiB, 1024 * kGiB,
              "memory for the block cache, the memtables and the row cache; a percentage refers to the "
              "machine's memory or the cgroup limit",
@@ -122,7 +120,7 @@ std::span<const Setting> Settings() {
             "keep rows of 64 KiB and more in blob files, which compactions do not rewrite",
             [](Config& c, const Value& v) { Take(v, c.storage.blob_files); }),
       Within("storage.scrub_interval_ms", kMillis, "604800000", 0, 31'536'000'000,
-             "pause between scrubs, which check the whole store for damage; the default is a week; 0 = no "
+             "interval between scrubs, which check the whole store for damage; the default is a week; 0 = no "
              "regular scrubs",
              [](Config& c, const Value& v) { Take(v, c.storage.scrub_interval); }),
 
@@ -132,7 +130,7 @@ std::span<const Setting> Settings() {
              "maximum number of siblings (concurrent values) per key",
              [](Config& c, const Value& v) { Take(v, c.limits.siblings); }),
       Within("limits.record_bytes", kBytes, "4MiB", 65 * kKiB, 12 * kMiB,
-             "maximum size of all siblings of a key together",
+             "maximum combined size of a key's siblings",
              [](Config& c, const Value& v) { Take(v, c.limits.record_bytes); }),
       Within("limits.partition_rows", kNumber, "10000000", 1000, 10'000'000,
              "number of live keys at which a partition refuses new keys",
@@ -144,16 +142,16 @@ std::span<const Setting> Settings() {
              "maximum concurrent requests; more are refused with RESOURCE_EXHAUSTED",
              [](Config& c, const Value& v) { Take(v, c.limits.requests_in_flight); }),
       Within("limits.call_bytes", kBytes, "128MiB", 16 * kMiB, 1024 * kGiB,
-             "memory for client calls and replies; further calls wait, and fail with RESOURCE_EXHAUSTED "
-             "after half their timeout",
+             "memory for client requests and replies; further requests wait, and fail with "
+             "RESOURCE_EXHAUSTED after half their timeout",
              [](Config& c, const Value& v) { Take(v, c.limits.call_bytes); }),
       Within("limits.shares", kTexts, "", 0, 4096,
-             "limits on the calls that a client has under way in a keyspace, each \"CLIENT KEYSPACE BYTES\" "
-             "with the patterns of security.permissions; the first match counts. Further calls wait",
+             "quotas on a client's in-flight requests per keyspace, each \"CLIENT KEYSPACE BYTES\" with the "
+             "patterns of security.permissions; the first match applies. Further requests wait",
              [](Config& c, const Value& v) { Take(v, c.limits.shares); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
-             "space for hints (writes that other nodes missed); a percentage refers to the disk. Beyond it, "
-             "anti-entropy delivers those writes",
+             "disk space for hints (writes that other nodes missed); a percentage refers to the disk. Beyond "
+             "it, anti-entropy delivers those writes",
              [](Config& c, const Value& v) {
                c.limits.hint_bytes = static_cast<uint64_t>(v.number);
                c.limits.hint_share = v.share;
@@ -162,15 +160,15 @@ std::span<const Setting> Settings() {
              "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
-             "free space below which puts are refused; unless this is 0, a large store keeps a quarter of "
-             "its size free, up to 4GiB",
+             "free disk space below which puts are refused; unless this is 0, a large store keeps a quarter "
+             "of its size free, up to 4GiB",
              [](Config& c, const Value& v) { Take(v, c.limits.disk_reserve_bytes); }),
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
-             "maximum client connections, and as many for peers; more are closed at once",
+             "maximum client connections, and separately peer connections; more are closed immediately",
              [](Config& c, const Value& v) { Take(v, c.limits.connections); }),
       Within("limits.network_bytes", kBytes, "512MiB", 64 * kMiB, 1024 * kGiB,
-             "memory for clients' network buffers, and as much for peers; beyond it connections wait or are "
-             "closed",
+             "network buffer memory for clients, and separately for peers; beyond it, connections wait or "
+             "are closed",
              [](Config& c, const Value& v) { Take(v, c.limits.network_bytes); }),
       Within("limits.clock_drift_ms", kMillis, "2000", 1000, 60'000,
              "maximum difference between two nodes' clocks, in milliseconds",
@@ -181,23 +179,23 @@ std::span<const Setting> Settings() {
              [](Config& c, const Value& v) { Take(v, c.limits.thread_stall); }),
 
       Within("security.ca", kText, "", 0, 4096,
-             "PEM file of the trusted certificate authorities; with security.certificate and security.key, "
-             "it turns on TLS for clients and peers",
+             "PEM file of the trusted CA certificates; with security.certificate and security.key, it "
+             "enables TLS for clients and peers",
              [](Config& c, const Value& v) { Take(v, c.security.ca); }),
       Within("security.certificate", kText, "", 0, 4096,
-             "file of this node's certificate and intermediates (PEM), with the URI gyre:node:ID; read again "
+             "file of this node's certificate and intermediates (PEM), with the URI gyre:node:ID; reloaded "
              "when it changes",
              [](Config& c, const Value& v) { Take(v, c.security.certificate); }),
       Within("security.key", kText, "", 0, 4096, "PEM file of this node's private key, without a password",
              [](Config& c, const Value& v) { Take(v, c.security.key); }),
       Within("security.permissions", kTexts, "", 0, 4096,
-             "what clients may do, each \"CLIENT KEYSPACE VERBS\": the verbs are read, write, delete, scan "
+             "client permissions, each \"CLIENT KEYSPACE VERBS\": the verbs are read, write, delete, scan "
              "and manage, joined by +; * stands for all clients or keyspaces, and shop.* for all keyspaces "
-             "with that prefix; with TLS, what is not listed is denied",
+             "with that prefix; with TLS, anything not listed is denied",
              [](Config& c, const Value& v) { Take(v, c.security.permissions); }),
       Plain("security.allow_insecure", kSwitch, "false",
-            "allow listening beyond loopback without TLS; anyone who can connect may then read and write "
-            "everything",
+            "allow listening on non-loopback addresses without TLS; anyone who can connect may then read and "
+            "write everything",
             [](Config& c, const Value& v) { Take(v, c.security.allow_insecure); }),
 
       Choice("log.level", "info", {"debug", "info", "warning", "error"}, "lowest severity to log",
@@ -205,7 +203,7 @@ std::span<const Setting> Settings() {
       Choice("log.format", "text", {"text", "json"}, "format of the log on stderr",
              [](Config& c, const Value& v) { Take(v, c.log.format); }),
       Within("log.slow_request_ms", kMillis, "500", 0, 60'000,
-             "log client calls and replica operations that take at least this many milliseconds; 0 = off",
+             "log client requests and replica operations that take at least this many milliseconds; 0 = off",
              [](Config& c, const Value& v) { Take(v, c.log.slow_request); }),
   };
   return table;
