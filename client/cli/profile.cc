@@ -190,7 +190,7 @@ std::string NoProfile(const Profiles& profiles, const std::string& name) {
   std::string names;
   for (const auto& [each, profile] : profiles.by_name) names += (names.empty() ? "" : ", ") + each;
   return "there is no profile \"" + name + "\"" +
-         (names.empty() ? std::string("; gyre profile add makes one") : ", only " + names);
+         (names.empty() ? std::string("; create one with gyre profile add") : ", only " + names);
 }
 
 }  // namespace gyre::cli

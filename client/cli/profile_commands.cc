@@ -56,8 +56,7 @@ void Change(Session& session, const std::function<std::string(Profiles&)>& chang
 std::string Add(Profiles& profiles, const std::string& name, Profile profile) {
   if (!IsName(name)) return "a profile's name is up to 64 letters, digits and . _ -, not \"" + name + "\"";
   if (profiles.by_name.contains(name))
-    return "there is a profile \"" + name + "\" already; to replace it, first run gyre profile remove " +
-           name;
+    return "profile \"" + name + "\" already exists; to replace it, first run gyre profile remove " + name;
   if (profile.endpoints.empty()) return "--endpoints is required";
   for (std::string& endpoint : profile.endpoints) {
     absl::StatusOr<std::string> read = ReadEndpoint(endpoint);

@@ -158,7 +158,7 @@ class Program {
     }
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
       EndIfNobodyReads();
-      session_.Fail(kOtherFailure, "DATA_LOSS", "the output could not be written");
+      session_.Fail(kOtherFailure, "DATA_LOSS", "cannot write the output");
     }
     return session_.exit_code;
   }
@@ -211,7 +211,8 @@ class Program {
   std::string WhatIsWrong(const CLI::ParseError& error) {
     if (LacksCommand(error)) return "a command is required";
     std::vector<std::string> unknown = app_.remaining(true);
-    std::erase(unknown, "--");  // the parser lists it among the words that it does not know
+    // The parser lists "--" among the words that it does not know.
+    const bool options_ended = std::erase(unknown, "--") > 0;
     const CLI::App& command = Deepest();
     if (unknown.empty()) {
       const std::string what = error.what();
@@ -225,10 +226,11 @@ class Program {
     }
     const std::string& first = unknown.front();
     if (first.starts_with("--"))
-      return "there is no option " + first.substr(0, first.find('=')) + OptionMeant(command, first);
+      return "unknown option " + first.substr(0, first.find('=')) + OptionMeant(command, first);
+    if (!options_ended && first.size() > 1 && first.starts_with('-')) return "unknown option " + first;
     if (command.get_require_subcommand_min() > 0)
-      return "there is no command \"" + first + "\"" + CommandMeant(command, first);
-    return "there is one word too many: \"" + first + "\"";
+      return "unknown command \"" + first + "\"" + CommandMeant(command, first);
+    return "unexpected argument \"" + first + "\"";
   }
 
   // Where more is said of an error. Messages begin with the option, or the variable, that is wrong.
@@ -258,7 +260,7 @@ class Program {
       const std::vector<const CLI::App*> commands = CommandsOf(*command);
       const auto found = std::ranges::find(commands, word, &CLI::App::get_name);
       if (found == commands.end()) {
-        return session_.FailUsage("there is no command \"" + word + "\"" + CommandMeant(*command, word) +
+        return session_.FailUsage("unknown command \"" + word + "\"" + CommandMeant(*command, word) +
                                   "; see gyre --help");
       }
       command = *found;

@@ -125,24 +125,24 @@ void Backup(Session& session, const BackupFlags& flags) {
   // An earlier generation, also one in part, may have the last copy of the absent region's writes.
   if (!flags.no_prune && taken->absent_region.empty()) pruned = backup::Prune(*store, {.now = absl::Now()});
   if (!pruned.ok()) {
-    warnings.push_back("the backup is complete, but its prune has failed: " +
+    warnings.push_back("the backup is complete, but pruning failed: " +
                        std::string(pruned.status().message()));
     pruned = backup::PruneResult();
   }
   warnings.insert(warnings.end(), pruned->warnings.begin(), pruned->warnings.end());
   if (!pruned->damage.ok()) warnings.emplace_back(pruned->damage.message());
   if (pruned->blocked)
-    warnings.emplace_back("damage keeps prunes from freeing space: run gyre backups check");
+    warnings.emplace_back("damage prevents pruning from freeing space: run gyre backups check");
   std::ranges::copy(backup::LifecycleWarnings(*store), std::back_inserter(warnings));
   for (const std::string& warning : store->warnings()) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
   }
   PrintTaken(session, flags.location, *taken, *pruned, warnings);
   if (taken->absent_region.empty()) return;
-  session.FailHere(absl::UnavailableError(
-      absl::StrCat("generation ", taken->generation.number,
-                   " was stored, but only in part: it lacks the writes that had not crossed from region ",
-                   taken->absent_region, ". Take another backup when that region is back")));
+  session.FailHere(absl::UnavailableError(absl::StrCat(
+      "generation ", taken->generation.number,
+      " was stored, but only in part: it lacks the writes that had not been replicated from region ",
+      taken->absent_region, ". Take another backup when that region is back")));
 }
 
 }  // namespace

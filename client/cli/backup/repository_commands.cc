@@ -147,7 +147,7 @@ void CheckGenerations(Session& session, const OpenedRepository& repository, cons
                        {"warnings", repository.store.warnings()}});
   if (damaged.empty()) return;
   session.FailHere(absl::DataLossError("there is damage in " + GenerationsText(damaged) +
-                                       ". gyre cluster backup --verify adds a sound one, and gyre cluster "
+                                       ". gyre cluster backup --verify adds an intact one, and gyre cluster "
                                        "restore --skip-damaged restores what is left"));
 }
 
@@ -217,8 +217,8 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   session.json ? session.Print(PruneJson(*pruned)) : PrintPruned(session, *pruned, /*dry_run=*/false);
   if (!pruned->in_use.empty())
-    session.FailHere(absl::FailedPreconditionError("a restore reads " + GenerationsText(pruned->in_use) +
-                                                   "; try again when it has ended"));
+    session.FailHere(absl::FailedPreconditionError("a restore is reading " + GenerationsText(pruned->in_use) +
+                                                   "; try again when it has finished"));
 }
 
 }  // namespace

@@ -44,8 +44,9 @@ absl::StatusOr<std::string> ReadAll(int file, const std::string& name, size_t by
                                         (closed ? "it is closed" : std::strerror(errno)));
     }
     if (typed && static_cast<size_t>(count) >= kTypedLineBytes) {
-      return absl::InvalidArgumentError("a line is too long to be typed: a terminal keeps " +
-                                        std::to_string(kTypedLineBytes - 1) + " bytes of it; give a file");
+      return absl::InvalidArgumentError("the line is too long for a terminal, which keeps only " +
+                                        std::to_string(kTypedLineBytes - 1) +
+                                        " bytes of it; use a file instead");
     }
     bytes.append(part.data(), static_cast<size_t>(count));
     if (bytes.size() > bytes_max)
@@ -69,7 +70,7 @@ void KeepStdinForCommands() { stdin_has_commands = true; }
 
 absl::Status MayRead(int file) {
   if (!stdin_has_commands || !IsStdin(file)) return absl::OkStatus();
-  return absl::InvalidArgumentError("the shell reads its commands from stdin, so give a file");
+  return absl::InvalidArgumentError("the shell reads its commands from stdin, so use a file instead");
 }
 
 }  // namespace gyre::cli

@@ -29,10 +29,10 @@ absl::Status SeveralFit(std::string problem, const SomeNodes& nodes) {
   for (size_t i = 0; i < std::min(nodes.size(), kListedMax); ++i) {
     const NodeStatus& node = *nodes[i];
     absl::StrAppend(&problem, i == 0 ? ": " : ", ", node.id, " (", node.state,
-                    node.address.empty() ? "" : " at ", node.address, node.member ? ")" : ", no member)");
+                    node.address.empty() ? "" : " at ", node.address, node.member ? ")" : ", not a member)");
   }
   if (nodes.size() > kListedMax) absl::StrAppend(&problem, " and ", nodes.size() - kListedMax, " more");
-  return absl::InvalidArgumentError(problem + ". Give the id of the one that you mean");
+  return absl::InvalidArgumentError(problem + ". Specify the node by its id");
 }
 
 absl::StatusOr<NodeStatus> OnlyNode(const ClusterInfo& info, const std::string& word, bool members_only) {
@@ -74,7 +74,7 @@ absl::StatusOr<std::string> IdOrPrefixOf(const ClusterInfo& info, const std::str
     if (std::ranges::count(found, node) == 0) found.push_back(node);
   }
   if (found.size() == 1) return found.front()->id;
-  return SeveralFit("\"" + word + "\" could mean several nodes", found);
+  return SeveralFit("\"" + word + "\" matches several nodes", found);
 }
 
 absl::StatusOr<NodeStatus> NodeMeant(const ClusterInfo& info, const std::string& word) {

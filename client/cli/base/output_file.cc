@@ -62,8 +62,7 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Open(const std::string& 
   if (fd < 0) return CannotWrite(path, errno);
   if (!special && flock(fd, LOCK_EX | LOCK_NB) != 0) {
     close(fd);
-    return absl::FailedPreconditionError("another program writes " + path +
-                                         " just now: wait until it has ended");
+    return absl::FailedPreconditionError("another program is writing " + path + ": wait for it to finish");
   }
   // Who held it may have put it in its place since.
   struct stat opened {};
@@ -91,7 +90,7 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Create(const std::string
 }
 
 absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::GoOn(const std::string& path, uint64_t bytes) {
-  auto gone = absl::FailedPreconditionError("what was written of " + path + " is not there any more");
+  auto gone = absl::FailedPreconditionError("the partially written " + path + " no longer exists");
   if (access((PlaceOf(path) + kPart).c_str(), F_OK) != 0) return gone;
   auto file = Open(path, 0);
   if (!file.ok()) return file;

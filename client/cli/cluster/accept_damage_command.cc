@@ -63,7 +63,7 @@ void AcceptDamage(Session& session, const AcceptDamageFlags& flags) {
   } else if (!flags.sure) {
     session.Print(json);
   }
-  if (!flags.sure && !ConfirmLoss(session, "Go on without the unreadable rows?")) return;
+  if (!flags.sure && !ConfirmLoss(session, "Continue without the unreadable rows?")) return;
 
   if (const absl::Status status = session.AdminOf(node->address).AcceptDamage(node->id); !status.ok())
     return session.Fail(status, Effect::kWrite);

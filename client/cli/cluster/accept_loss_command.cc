@@ -24,10 +24,10 @@ void AcceptLoss(Session& session, bool sure) {
   }
   const std::string names = absl::StrJoin(closed, ", ");
   if (!sure && !closed.empty()) {
-    return session.FailUsage("closed: " + names +
-                             ". To go on may undo acknowledged writes of linearizable keys, so that a lock "
-                             "has two holders or a counter goes back. "
-                             "Stop what relies on them, then repeat this with --yes");
+    return session.FailUsage(
+        "closed: " + names +
+        ". Continuing may undo acknowledged writes of linearizable keys, so that a lock has two holders or a "
+        "counter reverts. Stop the programs that rely on them, then repeat this with --yes");
   }
   if (session.json) return session.Print(Json{{"accepted", closed}});
   session.Say(closed.empty() ? "no node is closed: there is no loss to accept"

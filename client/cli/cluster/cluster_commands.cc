@@ -23,7 +23,7 @@ class MembersLeftOut {
       if (IsRemainingMember(node) && node.state == "down")
         why_.emplace(node.id,
                      absl::UnavailableError(absl::StrCat(
-                         "node ", node.id, " is down and was left out: run this again when it is back")));
+                         "node ", node.id, " is down and was skipped: run this again when it is back")));
     }
   }
   bool any() const { return !why_.empty(); }
@@ -236,8 +236,8 @@ void Hints(Session& session, bool wait) {
   while (wait && now.ok() && !AllDelivered(*begin, *now)) {
     if (std::chrono::steady_clock::now() - progress_at > kWithoutProgress) {
       return session.Fail(
-          absl::UnavailableError("no hint was delivered for a minute: is a node down? Look with: gyre "
-                                 "cluster status"),
+          absl::UnavailableError(
+              "no hint was delivered for a minute; check whether a node is down with gyre cluster status"),
           Effect::kRead);
     }
     auto next = HintsOfAll(session, wait, /*pause=*/true);

@@ -130,7 +130,8 @@ void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
   if (!preview.ok()) return session.Fail(preview.status(), Effect::kRead);
   if (!session.json) PrintPreview(session, *info, *preview);
   if (session.json && !flags.sure) session.Print(GiveUpJson(*preview, /*applied=*/false));
-  if (!flags.sure && !ConfirmLoss(session, flags.take_over ? "Take over?" : "Give up for good?")) return;
+  if (!flags.sure && !ConfirmLoss(session, flags.take_over ? "Take over?" : "Declare permanently dead?"))
+    return;
 
   auto done = ask(Deciding::kApply);
   if (!done.ok()) return session.Fail(done.status(), Effect::kWrite);

@@ -203,7 +203,7 @@ void Show(const ClusterInfo& info, ProgressLine& progress) {
     if (node.step == "sync" || node.step == "sync-ack" || node.step == "done") ++synced;
   }
   const std::string counts = std::to_string(synced) + " of " + std::to_string(members);
-  progress.Show(counts + " members have got their data", synced, members);
+  progress.Show(counts + " members have received their data", synced, members);
 }
 
 // Says what a rebalance waits for: at once when a member is not up, and otherwise when that has been the same
@@ -223,9 +223,9 @@ class WaitReport {
     const absl::Duration usual = absent ? absl::Seconds(session.terminal ? 3 : 0) : kUnremarkable;
     if (seen_.empty() || SteadyNow() - seen_at_ < usual) return;
     std::string text =
-        WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
+        WaitText(seen_) + (info.advice.empty() ? "" : "; see gyre cluster status for the next step");
     if (std::ranges::count(info.advice, "accept-loss", &Advice::kind) > 0)
-      text += ". Closed linearizable keys hold it up until you run gyre cluster accept-loss";
+      text += ". Closed linearizable keys block it until you run gyre cluster accept-loss";
     if (std::exchange(told_, text) == text) return;
     progress.Clear();
     session.Note(text);
@@ -254,7 +254,7 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch,
       answered_at = SteadyNow();
       if (moves->layout_epoch > epoch && moves->going_back) {
         return absl::AbortedError("layout " + std::to_string(epoch) +
-                                  " was applied, but somebody aborted it: the data moves back");
+                                  " was applied, but then aborted: the data is moving back");
       }
       if (moves->layout_epoch >= epoch && moves->finished) return absl::OkStatus();
       if (const auto info = session.ClusterStatus(); info.ok()) {
@@ -263,7 +263,7 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch,
       }
     } else if (SteadyNow() - answered_at > kSilenceMax) {
       return absl::AbortedError(
-          applied + "whether its data has moved cannot be seen: " + std::string(moves.status().message()));
+          applied + "the progress of its rebalance is unknown: " + std::string(moves.status().message()));
     }
     Pause(kLookEvery);
   }

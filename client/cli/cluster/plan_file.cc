@@ -174,7 +174,7 @@ absl::StatusOr<ClusterPlan> PlanFromJson(std::string_view text) {
   }
   if (*format != kPlanFormat) {
     return NoPlan("it is a plan of format " + format->dump() + ", and this gyre knows format " +
-                  std::to_string(kPlanFormat) + ": plan again with the gyre that is to apply it");
+                  std::to_string(kPlanFormat) + ": plan again with the version of gyre that will apply it");
   }
   // What was only laid out anew says the same, and so does its checksum.
   try {
@@ -182,7 +182,7 @@ absl::StatusOr<ClusterPlan> PlanFromJson(std::string_view text) {
     if (Unordered(PlanToJson(plan)) == Unordered(*json)) return plan;
   } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): said below
   }
-  return NoPlan("it was edited after it was made: plan again with what it should say");
+  return NoPlan("it was edited after it was created: create a new plan instead");
 }
 
 }  // namespace gyre::cli

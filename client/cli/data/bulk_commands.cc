@@ -153,8 +153,8 @@ RangeOptions RangeOptionsOf(const Session& session, const RangeFlags& flags) {
     throw CLI::ValidationError("--to", "is below --from, which is the lowest key also with --reverse");
   }
   if (!after.empty() && options.reverse && flags.erase)
-    throw CLI::ValidationError(
-        "--after", "with --reverse and --delete meant the keys above it in 0.2; say --from or --to");
+    throw CLI::ValidationError("--after",
+                               "cannot be combined with both --reverse and --delete; use --from or --to");
   if (!after.empty()) BeginAfter(session, after, options);
   options.r = ReplicasOf("-r", flags.r);
   options.keys_only = options.keys_only || flags.count || flags.erase;
@@ -271,7 +271,8 @@ void Export(Session& session, const std::string& path) {
   if (written.ok() && gzip) written = file->Write(gzip->Finish());
   if (written.ok() && file != nullptr) written = file->Finish();
   if (!written.ok()) return session.FailHere(written);
-  if (keys == 0) return session.Warn("keyspace " + session.keyspace + " has no keys; -k chooses another");
+  if (keys == 0)
+    return session.Warn("keyspace " + session.keyspace + " has no keys; use -k to select another");
   if (isatty(STDERR_FILENO) == 1 && std::fflush(stdout) == 0 && std::ferror(stdout) == 0)
     session.Note("exported " + HumanCount(keys, "key") + " of keyspace " + session.keyspace);
 }

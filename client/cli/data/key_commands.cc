@@ -192,7 +192,7 @@ void Add(Session& session, const Flags& flags) {
 }
 
 void PrintText(Session& session, const std::string& key, const GetResult& get, bool siblings) {
-  if (!get.found()) return session.Fail(kKeyNotFound, "NOT_FOUND", "key \"" + key + "\" is not there");
+  if (!get.found()) return session.Fail(kKeyNotFound, "NOT_FOUND", "key \"" + key + "\" not found");
   if (get.values.size() == 1) return session.PrintBytes(get.values[0].bytes);
   if (siblings) {
     for (const Value& value : get.values) session.Print(value.bytes);

@@ -26,7 +26,7 @@ absl::Status CheckSizes(const Row& row) {
   for (const RowValue& value : row.values) {
     if (value.bytes.size() <= kLongestValue) continue;
     return absl::InvalidArgumentError(
-        absl::StrCat("has a value of ", value.bytes.size(), " bytes; no cluster takes more than 8 MiB"));
+        absl::StrCat("has a value of ", value.bytes.size(), " bytes; no cluster accepts more than 8 MiB"));
   }
   return absl::OkStatus();
 }
@@ -59,13 +59,13 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
     session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", skipped.headers));
   if (skipped.maybe_rows > 0)
     session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
-                              skipped.maybe_rows, "; --no-quotes takes them for rows"));
+                              skipped.maybe_rows, "; use --no-quotes to treat them as rows"));
   if (skipped.empty_columns > 0)
     session.Note(
         "the first rows end with a separator, which was ignored; if a column follows it, name all columns "
         "with --columns");
   if (skipped.header_of_numbers)
-    session.Note("a line of numbers was taken for the header; --no-header takes it for a row");
+    session.Note("a line of numbers was treated as the header; use --no-header to treat it as a row");
   if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
   if (repeated_.rows > 0)
     session.Note(absl::StrCat("rows whose key was seen before, and which replace the earlier row: ",
@@ -96,7 +96,7 @@ Json ImportRemarks::AsJson(const Rows& rows) const {
 void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const RowForm& form) {
   constexpr size_t kUsualValueLimit = 1 << 20;
   session.Note(input.name() + " is read as " + rows.what() +
-               "; its first rows, of which nothing is written:");
+               "; these are its first rows (nothing is written):");
   ImportRemarks remarks;
   Failures failures(session);
   ProgressLine progress;
@@ -122,8 +122,8 @@ void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const 
   progress.Clear();
   if (!more.ok()) failures.End(kUsage, absl::InvalidArgumentError(more.status().message()));
   session.Note(absl::StrCat(
-      "rows that are right: ", right, ", wrong: ", failures.count(),
-      expired > 0 ? absl::StrCat("; values that have expired: ", expired) : "",
+      "valid rows: ", right, ", invalid: ", failures.count(),
+      expired > 0 ? absl::StrCat("; expired values: ", expired) : "",
       large > 0 ? absl::StrCat("; values above the default of limits.value_bytes, 1 MiB: ", large) : ""));
   remarks.Tell(session, rows, form);
 }

@@ -83,7 +83,7 @@ class Importing {
                       " ", flags_.ttl);
     place_ = ImportPlace::Of(flags_.path, how);
     if (!flags_.resume) return absl::OkStatus();
-    if (!place_) return absl::InvalidArgumentError("--resume needs a file, which can be read again");
+    if (!place_) return absl::InvalidArgumentError("--resume needs a file that can be read again");
     const absl::StatusOr<std::optional<ImportPlace::Rows>> found = place_->Load();
     if (!found.ok()) return found.status();
     if (*found) before_ = **found;
@@ -114,7 +114,7 @@ class Importing {
     if (flags_.rejects.empty()) return absl::OkStatus();
     std::error_code none;
     if (std::filesystem::equivalent(flags_.rejects, flags_.path, none))
-      return absl::InvalidArgumentError("--rejects names the file that is read; name another one");
+      return absl::InvalidArgumentError("--rejects names the input file; choose a different file");
     if (before_.rejects_bytes == 0 && std::filesystem::file_size(flags_.rejects, none) > 0 && !none)
       return absl::InvalidArgumentError(flags_.rejects +
                                         " has rows of another import: name another file for --rejects");

@@ -114,8 +114,8 @@ class Supervision {
     }
     if (const std::vector<pid_t> left = command_.Living(); !left.empty() && Step({})) {
       std::fprintf(stderr,
-                   "gyre: the command has left %zu process(es) running, which are ended now; --linger gives "
-                   "them longer\n",
+                   "gyre: the command has left %zu process(es) running, which will now be terminated; use "
+                   "--linger to give them more time\n",
                    left.size());
       command_.Signal(1U << SIGTERM, /*arrived=*/false);
       for (const auto told = Clock::now(); LeftoversGoOn() && since(told) < kLeftoverNotice;) {
@@ -256,8 +256,7 @@ void AddLockCommand(CLI::App& app, Session& session) {
   lock->callback([&app, &session, flags] {
     if (flags->command.empty()) throw CLI::RequiredError("COMMAND");
     if (std::ranges::count(app.remaining(true), "--") == 0)
-      throw CLI::ValidationError("COMMAND",
-                                 "must follow --, or its options would be taken for those of gyre");
+      throw CLI::ValidationError("COMMAND", "must follow --, so that gyre does not interpret its options");
     RunLocked(session, *flags);
   });
 }

@@ -76,7 +76,7 @@ class Shell {
       if (!must_succeed || session_.exit_code == kDone) continue;
       const int code = session_.exit_code;
       session_.Fail(kOtherFailure, "ABORTED",
-                    "the shell stops here, as this failed with " + std::to_string(code));
+                    "stopping, because the command failed with exit code " + std::to_string(code));
       session_.exit_code = code;
       return;
     }
@@ -125,7 +125,7 @@ class Shell {
       session_.Print(std::string(kHelp));
       session_.exit_code = kDone;
     } else if (name == "shell") {
-      session_.FailUsage("this is the shell already");
+      session_.FailUsage("already in gyre shell");
     } else if (name == "use" && words->size() != 2) {
       session_.FailUsage("use takes the name of one keyspace");
     } else if (name == "use") {

@@ -68,14 +68,13 @@ TEST_F(AutomationTest, OnePlanAddsAndRemoves) {
 TEST_F(AutomationTest, AMistakenListRemovesNobody) {
   ExpectRefused({"a", "b", "c", "dd"}, "no running node has the name, address or id \"dd\"");
   ExpectRefused({"a", "b", "c", Id(3)}, "is listed twice", kUsage);
-  ExpectRefused({"00000000"}, "fits several nodes", kUsage);
+  ExpectRefused({"00000000"}, "matches several nodes", kUsage);
   ExpectRefused({"a"}, "--allow-fewer-copies");
   EXPECT_EQ(Set({"a", "--allow-fewer-copies", "--dry-run"}), kDone) << err;
 }
 
 TEST_F(AutomationTest, AListInOneArgumentIsNotAwaited) {
-  for (const char* list : {"a,b,c", "a b c", "a\nb\nc"})
-    ExpectRefused({list}, "an argument of its own", kUsage);
+  for (const char* list : {"a,b,c", "a b c", "a\nb\nc"}) ExpectRefused({list}, "a separate argument", kUsage);
 }
 
 TEST_F(AutomationTest, TheAdviceFitsAClusterWithRegions) {
@@ -109,7 +108,7 @@ TEST_F(AutomationTest, NoLossIsAccepted) {
 TEST_F(AutomationTest, AnEmptyNodeIsReplacedOnlyIfAskedAndSafe) {
   const std::vector<std::string> asked = {"a", "b", "c", "d", "--replace-empty"};
   Add("d");
-  ExpectRefused(asked, "fits several nodes");
+  ExpectRefused(asked, "matches several nodes");
   Down(4);
   ExpectRefused({"a", "b", "c", "d"}, "repeat this with --replace-empty");
   node.given_up.add_loss("a third of the keys");
@@ -133,13 +132,13 @@ TEST_F(AutomationTest, TheLeaverOfAnEarlierRunIsAwaited) {
 TEST_F(AutomationTest, ACutLinkEndsTheWaitForARebalance) {
   topology.set_active_layouts(2);
   topology.mutable_nodes(0)->mutable_facts()->add_cut_from(2);
-  ExpectRefused({"a", "b", "c", "d"}, "switch no node off");
+  ExpectRefused({"a", "b", "c", "d"}, "do not shut down any node");
 }
 
 TEST_F(AutomationTest, AFullDiskEndsTheWaitForALeaver) {
   node.status.add_leavers()->mutable_node()->set_id(Id(9));
   topology.mutable_nodes(0)->mutable_facts()->set_refuses_writes("its disk is full");
-  ExpectRefused({"a", "b", "c", "d"}, "switch no node off");
+  ExpectRefused({"a", "b", "c", "d"}, "do not shut down any node");
 }
 
 TEST_F(AutomationTest, AnAbortedRebalanceIsNotBegunAgain) {

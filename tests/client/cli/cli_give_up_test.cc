@@ -189,7 +189,7 @@ TEST_F(GiveUpTest, ApplySaysOnceWhatItWaitsFor) {
   node.moves.back().set_finished(true);
   ASSERT_EQ(Gyre({"cluster", "plan", "--add", "c", "--out", file}), kDone) << err;
   ASSERT_EQ(Gyre({"cluster", "apply", file, "--wait"}), kDone) << err;
-  EXPECT_EQ(err, "gyre: rebalance: waits for node b; gyre cluster status says how to go on\n");
+  EXPECT_EQ(err, "gyre: rebalance: waits for node b; see gyre cluster status for the next step\n");
 }
 
 TEST_F(GiveUpTest, ApplySaysThatItWaitsForALossToBeAccepted) {

@@ -34,8 +34,8 @@ TEST_F(NamedNodes, EachWayToNameANode) {
 
 TEST_F(NamedNodes, OnlyItsRoleTellsANodeFromItsReplacement) {
   EXPECT_EQ(Meant("twin"),
-            "\"twin\" could mean several nodes: b000000000000002 (down at h:2), c000000000000003 (up at h:2, "
-            "no member). Give the id of the one that you mean");
+            "\"twin\" matches several nodes: b000000000000002 (down at h:2), c000000000000003 (up at h:2, "
+            "not a member). Specify the node by its id");
   for (const char* word : {"twin", "h:2"}) {
     EXPECT_FALSE(MemberOf(info, word).ok());
     EXPECT_EQ(IdOrPrefixOf(info, word, NodeRole::kMember).value_or(""), "b000000000000002");
@@ -54,7 +54,7 @@ TEST_F(NamedNodes, ALeaverCountsWhereItMayBeMeant) {
 }
 
 TEST_F(NamedNodes, ANameNeverTakesThePlaceOfAnId) {
-  EXPECT_THAT(Meant("db1"), testing::HasSubstr("could mean several nodes"));
+  EXPECT_THAT(Meant("db1"), testing::HasSubstr("matches several nodes"));
   EXPECT_EQ(Meant("a0000000"), "a000000000000001");
 }
 

@@ -63,7 +63,8 @@ TEST_F(OutputFileTest, GoesOnWithWhatWasWritten) {
 
 TEST_F(OutputFileTest, OneProgramAtATime) {
   const auto file = OutputFile::Create(path_);
-  EXPECT_THAT(std::string(OutputFile::Create(path_).status().message()), HasSubstr("another program writes"));
+  EXPECT_THAT(std::string(OutputFile::Create(path_).status().message()),
+              HasSubstr("another program is writing"));
 }
 
 TEST_F(OutputFileTest, KeepsLinksAndWritesWhatIsNoFile) {

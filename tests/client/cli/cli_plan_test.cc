@@ -234,7 +234,7 @@ TEST_F(PlanTest, WaitsUntilTheOldLayoutRetired) {
   node.moves.back().set_going_back(true);
   node.looks = 0;
   EXPECT_EQ(Gyre({"cluster", "apply", "--wait", file}), kOtherFailure);
-  EXPECT_THAT(err, HasSubstr("somebody aborted it"));
+  EXPECT_THAT(err, HasSubstr("but then aborted"));
 }
 
 TEST_F(PlanTest, ShowsMoves) {

@@ -161,7 +161,7 @@ TEST_F(ProfileTest, ABrokenFileIsToldWithThePlace) {
     EXPECT_EQ(Text(), text);
   }
   Write("current = \"gone\"\n");
-  EXPECT_EQ(Asked(""), "there is no profile \"gone\"; gyre profile add makes one");
+  EXPECT_EQ(Asked(""), "there is no profile \"gone\"; create one with gyre profile add");
   Write(std::string(1 << 20, '#') + "\n");
   EXPECT_THAT(Asked(""), HasSubstr("is longer than the 1 MiB that is read"));
 }

@@ -78,39 +78,39 @@ TEST_F(RunTest, ExitCodes) {
   EXPECT_EQ(err.find("{\"error\":{\"code\":\"INVALID_ARGUMENT\",\"message\":\"-r: "), 0u) << err;
   EXPECT_EQ(Gyre({"put", "k"}), kUsage);
   EXPECT_EQ(Gyre({"nonsense"}), kUsage);
-  EXPECT_EQ(err.find("gyre: there is no command \"nonsense\""), 0u) << err;
+  EXPECT_EQ(err.find("gyre: unknown command \"nonsense\""), 0u) << err;
   EXPECT_EQ(Gyre({"cluster", "nonsense"}), kUsage);
-  EXPECT_EQ(err.find("gyre: there is no command \"nonsense\""), 0u) << err;
+  EXPECT_EQ(err.find("gyre: unknown command \"nonsense\""), 0u) << err;
   EXPECT_EQ(Gyre({"--timeout", "5", "get", "k"}), kUsage);
 }
 
 TEST_F(RunTest, UnknownWordsAreToldWhatWasMeant) {
   const std::pair<std::vector<std::string>, const char*> typed[] = {
-      {{"ls"}, "there is no command \"ls\" (did you mean scan?); see gyre --help"},
-      {{"set", "a", "1"}, "there is no command \"set\" (did you mean put?); see gyre --help"},
-      {{"rm", "a"}, "there is no command \"rm\" (did you mean delete?); see gyre --help"},
-      {{"gte", "a"}, "there is no command \"gte\" (did you mean get?); see gyre --help"},
-      {{"status"}, "there is no command \"status\" (did you mean cluster status?); see gyre --help"},
-      {{"nodes"}, "there is no command \"nodes\" (did you mean cluster status?); see gyre --help"},
+      {{"ls"}, "unknown command \"ls\" (did you mean scan?); see gyre --help"},
+      {{"set", "a", "1"}, "unknown command \"set\" (did you mean put?); see gyre --help"},
+      {{"rm", "a"}, "unknown command \"rm\" (did you mean delete?); see gyre --help"},
+      {{"gte", "a"}, "unknown command \"gte\" (did you mean get?); see gyre --help"},
+      {{"status"}, "unknown command \"status\" (did you mean cluster status?); see gyre --help"},
+      {{"nodes"}, "unknown command \"nodes\" (did you mean cluster status?); see gyre --help"},
       {{"cluster", "stauts"},
-       "there is no command \"stauts\" (did you mean cluster status?); see gyre cluster --help"},
-      {{"keyspace", "ls"},
-       "there is no command \"ls\" (did you mean keyspace list?); see gyre keyspace --help"},
-      {{"node", "add"},
-       "there is no command \"add\" (did you mean cluster plan --add?); see gyre node --help"},
+       "unknown command \"stauts\" (did you mean cluster status?); see gyre cluster --help"},
+      {{"keyspace", "ls"}, "unknown command \"ls\" (did you mean keyspace list?); see gyre keyspace --help"},
+      {{"node", "add"}, "unknown command \"add\" (did you mean cluster plan --add?); see gyre node --help"},
       {{"scan", "--prefix"}, "--prefix needs a value; see gyre scan --help"},
-      {{"xyzzy"}, "there is no command \"xyzzy\"; see gyre --help"},
+      {{"xyzzy"}, "unknown command \"xyzzy\"; see gyre --help"},
       {{"get", "a", "--keyspac=b"},
-       "there is no option --keyspac (did you mean --keyspace?); see gyre get --help"},
-      {{"locate", "a", "--siblings"}, "there is no option --siblings (get takes it); see gyre locate --help"},
-      {{"help", "gte"}, "there is no command \"gte\" (did you mean get?); see gyre --help"},
+       "unknown option --keyspac (did you mean --keyspace?); see gyre get --help"},
+      {{"locate", "a", "--siblings"}, "unknown option --siblings (get takes it); see gyre locate --help"},
+      {{"scan", "-n"}, "unknown option -n; see gyre scan --help"},
+      {{"scan", "a"}, "unexpected argument \"a\"; see gyre scan --help"},
+      {{"help", "gte"}, "unknown command \"gte\" (did you mean get?); see gyre --help"},
   };
   for (const auto& [words, message] : typed) {
     EXPECT_EQ(Gyre(words), kUsage) << message;
     EXPECT_EQ(err, "gyre: " + std::string(message) + " (INVALID_ARGUMENT)\n");
   }
   EXPECT_EQ(Gyre({"get", "--prefix", "a"}), kUsage);
-  EXPECT_NE(err.find("there is no option --prefix ("), std::string::npos) << err;
+  EXPECT_NE(err.find("unknown option --prefix ("), std::string::npos) << err;
   EXPECT_NE(err.find("scan"), std::string::npos) << err;
 }
 

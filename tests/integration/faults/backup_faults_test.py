@@ -179,7 +179,7 @@ class Faults(ClusterTest):
         with self.stopped_at(("GET", "/packs/"), "restore", *AS_COPY):
             self.change()
             self.assertEqual(repository.backup(self.cluster, *KEEP_ONE)["pruned"]["in_use"], [2])
-            self.assert_exit(1, repository.run("forget", 2, "--yes"), "a restore reads generation 2")
+            self.assert_exit(1, repository.run("forget", 2, "--yes"), "a restore is reading generation 2")
         self.assertTrue(contents(self.nodes[0], "copy") == state)
         self.cluster.drop_keyspace("copy")
 

@@ -85,7 +85,7 @@ class NodeNames(unittest.TestCase):
 
         self.assertIn("Declared dead: cat\n", self.shown(cluster, "cluster give-up cat --yes"))
         new = id_of(add_node(cluster, {"node": {"name": "cat"}}))
-        self.assertIn("could mean several nodes", self.shown(cluster, "cluster give-up cat --yes", code=2))
+        self.assertIn("matches several nodes", self.shown(cluster, "cluster give-up cat --yes", code=2))
         plan = os.path.join(cluster.directory, "plan.json")
         self.assertIn(f"replace cat ({dead[:8]}) by cat ({new[:8]})",
                       self.shown(cluster, f"cluster plan --replace cat=cat --out {plan}"))

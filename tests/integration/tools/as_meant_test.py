@@ -206,7 +206,7 @@ class CommandLine(Caller):
 
     def test_a_script_ends_when_it_could_not_change_the_keyspace(self):
         self.gyre("put", "kept", "v")
-        self.assert_exit(2, self.cluster.cli("shell", stdin=b"use other;\ndelete kept\n"), "the shell stops here")
+        self.assert_exit(2, self.cluster.cli("shell", stdin=b"use other;\ndelete kept\n"), "stopping, because the command failed")
         self.assertEqual(self.nodes[0].values(b"kept"), [b"v"])
 
     def test_dropping_a_keyspace_asks_on_a_terminal(self):

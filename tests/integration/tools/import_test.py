@@ -85,7 +85,7 @@ class Import(Bulk):
         long = "x" * (2 << 20)
         source = self.path("mixed.jsonl", b'{"key":"r1","value":"1"}\nnonsense\n{"key":"r2","value":"%s"}\n' % long.encode())
         rejects = self.path("rejects.jsonl")
-        self.assert_exit(2, self.cluster.cli("import", source, "--rejects", source), "names the file that is read")
+        self.assert_exit(2, self.cluster.cli("import", source, "--rejects", source), "names the input file")
         self.assert_exit(2, self.cluster.cli("import", source, "--rejects", rejects), "line 3")
         with open(rejects, encoding="utf-8") as file:
             wrong, large = [json.loads(line) for line in file]

@@ -51,7 +51,7 @@ class DeclarationMatch {
     // No node can ever fit such a word, so waiting for it would not help.
     if (word.find_first_of(", \t\r\n") != std::string::npos) {
       return absl::InvalidArgumentError(
-          "\"" + word + "\" contains a comma or white space: give each node as an argument of its own");
+          "\"" + word + "\" contains a comma or white space: pass each node as a separate argument");
     }
     std::vector<const NodeStatus*> members;
     std::vector<const NodeStatus*> fresh;
@@ -63,7 +63,7 @@ class DeclarationMatch {
         return absl::InvalidArgumentError("node " + node.id + " is listed twice, again as \"" + word + "\"");
     }
     const std::string several =
-        "\"" + word + "\" fits several nodes: give addresses or ids from gyre cluster status";
+        "\"" + word + "\" matches several nodes: use addresses or ids from gyre cluster status";
     if (members.size() > 1) return absl::InvalidArgumentError(several);
     const NodeStatus* const member = members.empty() ? nullptr : members.front();
     // A process that has just ended still counts as alive for some seconds.
@@ -84,7 +84,7 @@ class DeclarationMatch {
   absl::Status Replace(const std::string& word, const NodeStatus& old, const NodeStatus& by) {
     if (RegionOrDefault(old.region) != RegionOrDefault(by.region))
       return absl::InvalidArgumentError(
-          "\"" + word + "\" fits nodes of two regions: check node.region, or give --only-region");
+          "\"" + word + "\" matches nodes in two regions: check node.region, or give --only-region");
     if (!declared_.replace_empty) {
       return absl::FailedPreconditionError(
           "\"" + word + "\" came back with an empty disk: it was node " + old.id + ", and is now node " +

@@ -101,7 +101,7 @@ std::string ChoiceLeft(const ClusterInfo& info, const NodeIds& ids) {
   if (std::ranges::none_of(ids, barred_alone))
     return "waiting does not help, because these nodes share keys: restart fewer at once";
   return "waiting does not help, because such a keyspace needs all its replicas: give it more replicas or a "
-         "lower r and w, or accept with --except KEYSPACE that its calls may fail during the restart";
+         "lower r and w, or accept with --except KEYSPACE that its requests may fail during the restart";
 }
 
 // A stop hook may name a keyspace that was dropped since. An error would let its node stop out of turn.

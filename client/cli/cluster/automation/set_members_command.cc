@@ -52,9 +52,9 @@ class MemberSetting {
       const std::string reason = wait.ok() ? wait->reason : std::string(wait.status().message());
       if (wait.ok() && wait->advances) advanced_at = SteadyNow();
       if (flags_.dry_run || SteadyNow() - advanced_at >= limit_) {
-        return session_.Fail(info.ok() ? kOtherFailure : kUnavailable,
-                             info.ok() ? "FAILED_PRECONDITION" : "UNAVAILABLE",
-                             "not finished, so switch no node off, and run this again later: " + reason);
+        return session_.Fail(
+            info.ok() ? kOtherFailure : kUnavailable, info.ok() ? "FAILED_PRECONDITION" : "UNAVAILABLE",
+            "not finished, so do not shut down any node, and run this again later: " + reason);
       }
       note.Say(session_, reason);
     }
@@ -93,7 +93,7 @@ class MemberSetting {
   }
 
   static Wait ForRebalance(const ClusterInfo& info, bool paused) {
-    if (paused) return {"the rebalance is paused: gyre cluster moves resume lets it go on"};
+    if (paused) return {"the rebalance is paused: continue it with gyre cluster moves resume"};
     return {info.rebalance_waits_for.empty() ? "data moves" : info.rebalance_waits_for,
             std::ranges::none_of(info.nodes, Hinders)};
   }
@@ -139,8 +139,8 @@ class MemberSetting {
     // Planning again would undo an operator's abort, or fight another run that has another list.
     if (!may_plan_) {
       return absl::AbortedError(
-          "the rebalance was aborted, or somebody else changed the members meanwhile. Switch no node off, "
-          "and run this again if the list still holds");
+          "the rebalance was aborted, or someone else changed the members in the meantime. Do not shut down "
+          "any node, and run this again if the list is still correct");
     }
     auto plan = session_.Admin().Plan(changes);
     if (!plan.ok()) return AfterRefusal(WithPlanCommand(plan.status(), changes));

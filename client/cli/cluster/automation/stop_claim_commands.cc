@@ -120,7 +120,7 @@ class StopClaiming {
       return !claimed_.contains(node.id) || node.stop_claimed_by == holder_;
     });
     if (claimed_.empty() || SteadyNow() <= end) return absl::OkStatus();
-    return absl::AbortedError("the claim took so long that it may run out too early");
+    return absl::AbortedError("the reservation took so long that it may expire too early");
   }
 
   AdminClient AdminFor(const NodeStatus& node) const {
