@@ -52,7 +52,8 @@ class Shell(ClusterTest):
         script = b"put s1 v\n\nget nothing\nput s2 v\n"
         self.assert_exit(0, self.cluster.cli("shell", stdin=script), "gyre: line 3: ")
         self.cluster.cli("delete", "s2")
-        self.assert_exit(3, self.cluster.cli("shell", "--stop-on-error", stdin=script), "gyre: line 3: stopping, because the command failed")
+        self.assert_exit(3, self.cluster.cli("shell", "--stop-on-error", stdin=script),
+                         "gyre: line 3: stopping, because the command failed")
         self.assertEqual((self.nodes[0].values(b"s1"), self.nodes[0].values(b"s2")), ([b"v"], []))
 
     def test_stdin_that_cannot_be_read(self):
