@@ -29,7 +29,7 @@ void CheckOffsets(Checkup& checkup) {
         .cause = node.id() + " is " + RoundedDuration(std::abs(offset_ms)) +
                  (offset_ms > 0 ? " ahead of" : " behind") + " the other nodes.",
         .impact = "They coordinate its writes. Values that are read through it can expire early or late.",
-        .steps = {{"Synchronise the clock. If it is right already, correct the others:",
+        .steps = {{"Synchronise the clock. If it is already correct, fix the other clocks:",
                    {OnHost(node, "sudo timedatectl set-ntp true")}}},
         .runbook = kClocksRunbook,
         .since_ms = checkup.SinceMs(nodes, "clock_off")};
@@ -54,7 +54,8 @@ void CheckUnverified(Checkup& checkup) {
       "clock-unverified", nodes, "cannot verify its clock", "cannot verify their clocks",
       [&](const v1::Node& node) -> Finding {
         return {
-            .cause = "After a start, a node needs to hear a majority of the members, with clocks that agree.",
+            .cause =
+                "After a start, a node must reach a majority of the members, and their clocks must agree.",
             .impact =
                 "Locks, linearizable keys with an expiry, DynamoDB writes, and reads of tables with an "
                 "expiry can fail.",
@@ -78,7 +79,7 @@ void CheckStalledTime(Checkup& checkup) {
             .cause = "All clocks have been ahead, or they are behind now. They reach the stable cut in " +
                      RoundedDuration(ahead_ms) + ".",
             .impact = "Until then no lock or other linearizable key expires, and deleted keys stay on disk.",
-            .steps = {{"Check the clocks. If they are right, wait, or export the keys into a new cluster:",
+            .steps = {{"Check the clocks. If they are correct, wait, or export the keys into a new cluster:",
                        {OnHost(node, "timedatectl")}},
                       {"Meanwhile you can release the lock of a holder that has died:",
                        {"gyre -k KEYSPACE delete KEY"}}},

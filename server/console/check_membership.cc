@@ -67,7 +67,7 @@ void CheckRebalance(Checkup& checkup) {
     finding.title = "A rebalance has stalled at " + done;
     finding.steps = {{"All members that stay must be up, and accept writes. See which it waits for:",
                       {"gyre cluster moves"}},
-                     {"Or go back to the old placement:", {"gyre cluster moves abort"}}};
+                     {"Or revert to the old placement:", {"gyre cluster moves abort"}}};
   } else {
     finding.severity = Severity::kRecovering;
     finding.title =
@@ -77,7 +77,7 @@ void CheckRebalance(Checkup& checkup) {
           ", with about " + RoundedDuration(static_cast<int64_t>(progress.seconds_left * 1000)) + " left";
     // While rows move, the step that the protocol waits for is of no interest.
     if (progress.unfinished) finding.cause = "Nodes are fetching the ranges that the new layout gives them.";
-    finding.steps = {{"It ends by itself. To follow it, or to pause it if clients suffer:",
+    finding.steps = {{"No action is needed. To monitor it, or to pause it if it slows clients down:",
                       {"gyre cluster moves", "gyre cluster moves pause"}}};
   }
   checkup.findings.push_back(std::move(finding));
@@ -102,7 +102,7 @@ void CheckLeavers(Checkup& checkup) {
             .runbook = "Add a node, remove a node"};
   };
   constexpr char kOnlyThere[] =
-      "Hints, and writes with W = 1, may be only there. Tombstones are kept meanwhile.";
+      "Some hints, and writes with W = 1, may be stored only there. Tombstones are kept meanwhile.";
   checkup.Add("left", done, "has left the cluster", "have left the cluster", [&](const v1::Node&) {
     return describe(Severity::kNote, "All data was handed over.",
                     {"You may stop the process, and delete its data directory."});
@@ -119,7 +119,7 @@ void CheckLeavers(Checkup& checkup) {
         checkup.advice_shown.insert("give-up");
         return describe(
             Severity::kWarning, kOnlyThere,
-            {"A removed node hands its data over if it is started within an hour. If it is gone for good:",
+            {"A removed node hands its data over if it is started within an hour. If it is permanently lost:",
              {command}});
       });
 }
@@ -200,7 +200,7 @@ void CheckIgnoredTakeOver(Checkup& checkup) {
 
 void CheckLayout(Checkup& checkup) {
   if (const std::string& why = checkup.survey.status.layout_blocked(); !why.empty()) {
-    std::vector<Step> steps = {{"Bring all members up. Their votes then return by themselves."}};
+    std::vector<Step> steps = {{"Bring all members up. Their votes are then restored automatically."}};
     checkup.TakeAdvice("take-over", steps);
     checkup.findings.push_back({.kind = "layout-blocked",
                                 .title = "Members and keyspaces cannot be changed",
@@ -218,13 +218,14 @@ void CheckLayout(Checkup& checkup) {
   checkup.Add(
       "layout-differs", others, "uses another layout", "use another layout",
       [&](const v1::Node& node) -> Finding {
-        return {.severity = Severity::kRecovering,
-                .cause = absl::StrCat(node.id(), " has layout ", node.facts().layout_epoch(), ", and ",
-                                      checkup.topology().answered_by(), " has ", epoch, "."),
-                .impact = "Calls through the node with the older one can fail.",
-                .steps = {{"A change spreads within seconds. If this lasts, look for a failing link or disk:",
-                           {LogCommand(node)}}},
-                .runbook = "Clocks and layouts"};
+        return {
+            .severity = Severity::kRecovering,
+            .cause = absl::StrCat(node.id(), " has layout ", node.facts().layout_epoch(), ", and ",
+                                  checkup.topology().answered_by(), " has ", epoch, "."),
+            .impact = "Requests through the node with the older layout can fail.",
+            .steps = {{"A change spreads within seconds. If this persists, look for a failing link or disk:",
+                       {LogCommand(node)}}},
+            .runbook = "Clocks and layouts"};
       });
   const std::string demanding = checkup.KeyspacesWhere(
       [](const Quorums& each) { return std::max(each.read_quorum, each.write_quorum) > each.copies; });

@@ -79,8 +79,8 @@ bool CallsFailIn(const Checkup& checkup, const std::string& region) {
 void AddStepsForSilent(Checkup& checkup, const Nodes& silent, std::vector<Step>& steps) {
   steps.push_back({"If the nodes have stopped, start them again:", StartCommands(silent)});
   const std::string if_gone =
-      "Only if they are gone for good, declare them dead. That discards every write that has not crossed, "
-      "also those that a cut-off region acknowledges from then on:";
+      "Declare them dead only if they are permanently lost. That discards every write that has not been "
+      "replicated, including any that a disconnected region acknowledges later:";
   if (checkup.TakeAdvice("take-over", steps)) {
     steps.back().text = if_gone;
   } else if (checkup.Advises("give-up", *silent[0])) {
@@ -107,11 +107,11 @@ void CheckUnreachableRegions(Checkup& checkup) {
           silent.empty()
               ? "The nodes there run, but their link with " + checkup.topology().region() + " is cut."
               : "From " + checkup.topology().region() + ", a cut link looks the same as nodes that are down.",
-      .impact = (there.empty()
-                     ? ""
-                     : "A region that is only cut off may go on acknowledging writes to " + there + ". ") +
+      .impact = (there.empty() ? ""
+                               : "A region that is only disconnected may still be acknowledging writes to " +
+                                     there + ". ") +
                 "Tombstones stay on disk, and rebalances and refills may wait.",
-      .steps = {{"If the link is cut, repair it. The regions then converge by themselves:",
+      .steps = {{"If the link is cut, repair it. The regions then converge automatically:",
                  {LinkCommand(*nodes[0])}}},
       .screens = {"nodes", "hints", "deletes"},
       .runbook = "Regions",
@@ -156,9 +156,10 @@ void CheckRegionsBehind(Checkup& checkup) {
        .cause =
            "The link was cut, or the link or a node there is too slow for the writes. Other regions have " +
            HumanCount(hints, "hint") + " left to deliver.",
-       .impact =
-           "Local reads there miss those writes. If their own region is lost now, they are lost with it.",
-       .steps = {{"If the hints get fewer, wait. Otherwise write less, or get a faster link:",
+       .impact = "Local reads there miss those writes. If the region that accepted the writes is lost now, "
+                 "they are lost too.",
+       .steps = {{"If the number of hints is falling, wait. Otherwise reduce the write load, or use a faster "
+                  "link:",
                   {"gyre cluster hints"}}},
        .screens = {"hints"},
        .runbook = "Regions",
@@ -190,7 +191,7 @@ void CheckDynamoDbCopies(Checkup& checkup) {
        .title = "The DynamoDB keyspaces have different copies",
        .cause = "The catalog \"dynamodb\" has " + has + ", unlike " + Some(differing) + ".",
        .impact =
-           "A table outlasts the loss of a region only if the catalog, its indexes and the streams do, too.",
+           "A table survives the loss of a region only if the catalog, its indexes and the streams do, too.",
        .steps = {{"Give them all the same copies, such as the catalog's:",
                   PlanAndApply(" --copies 'dynamodb*:" + CopiesText(wanted) +
                                "' --home 'dynamodb*:" + wanted[0].region + "'")}},
@@ -219,8 +220,8 @@ Step StepThatRemovesCopies(const Checkup& checkup, const std::vector<RegionCopie
                     std::min<size_t>(keyspace.n(), members_here));
     gone.push_back('"' + keyspace.name() + '"');
   }
-  return {"Or go on without the lost region. " +
-              (gone.empty() ? "" : "The keys of " + Some(gone) + " come back only from a backup. ") +
+  return {"Or continue without the lost region. " +
+              (gone.empty() ? "" : "The keys of " + Some(gone) + " can be recovered only from a backup. ") +
               "First remove the region's copies, and then look again:",
           PlanAndApply(options)};
 }
@@ -272,7 +273,7 @@ void AddStepsForLostRegions(const Checkup& checkup, std::vector<Step>& steps) {
     steps.push_back(StepThatRemovesCopies(checkup, emptied));
   } else {
     steps.push_back(
-        {"Or go on without the lost region, which has no copies:", PlanAndApply(" --remove" + removals)});
+        {"Or continue without the lost region, which has no copies:", PlanAndApply(" --remove" + removals)});
   }
 }
 

@@ -36,7 +36,7 @@ std::string FateOfWrites(const Checkup& checkup) {
   if (const std::string exposed = checkup.KeysThatAre(&Quorums::exposed); !exposed.empty()) {
     const bool all_up = std::ranges::all_of(missing, [](const v1::Node* node) { return IsUp(*node); });
     return "Some writes to " + exposed +
-           (all_up ? " may have gone with the lost stores."
+           (all_up ? " may have been only in the lost stores."
                    : " may be only on nodes that are down: keep their disks.");
   }
   if (std::ranges::any_of(checkup.quorums, [&](const Quorums& each) {
@@ -67,12 +67,12 @@ Severity UnlessCallsFail(const Checkup& checkup, Severity severity) {
 
 std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
   const bool one = down.size() == 1;
-  std::vector<Step> steps = {{one ? "Start it again, and it catches up by itself:"
-                                  : "Start each of them again, and they catch up by themselves:",
+  std::vector<Step> steps = {{one ? "Restart it, and it catches up automatically:"
+                                  : "Restart them, and they catch up automatically:",
                               StartCommands(down)}};
-  const std::string if_gone = one ? "If it is gone for good, " : "If they are gone for good, ";
+  const std::string if_gone = one ? "If it is permanently lost, " : "If they are permanently lost, ";
   if (checkup.TakeAdvice("take-over", steps)) {
-    steps.back().text = if_gone + "and not just cut off, let the remaining nodes take over:";
+    steps.back().text = if_gone + "and not just unreachable, let the remaining nodes take over:";
   } else if (checkup.TakeAdvice("give-up", steps)) {
     steps.back().text = if_gone + (one ? "declare it dead. The status then shows how to replace it:"
                                        : "declare them dead. The status then shows how to replace them:");
@@ -80,7 +80,7 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
     std::string& command = steps.back().commands.front() = "gyre cluster give-up";
     for (const v1::Node* node : down) command += " " + node->id();
   } else if (!checkup.rebalancing() && checkup.survey.status.layout_blocked().empty()) {
-    steps.push_back({if_gone + "look again in some seconds. The status then shows the next step."});
+    steps.push_back({if_gone + "check again in a few seconds. The status then shows the next step."});
   }
   return steps;
 }
@@ -116,11 +116,12 @@ void CheckDead(Checkup& checkup) {
     if (checkup.TakeAdvice("replace", steps)) {
       AddStepsForLostRegions(checkup, steps);
     } else {
-      steps = {{"Let the rebalance end first:", {"gyre cluster moves"}}};
+      steps = {{"Wait for the rebalance to finish first:", {"gyre cluster moves"}}};
     }
     return {.severity = UnlessCallsFail(checkup, Severity::kDegraded),
             .cause =
-                "A node that was given up counts as a replica that is down, until it is replaced or removed.",
+                "A node that was declared dead counts as a replica that is down, until it is replaced or "
+                "removed.",
             .impact = ImpactOfMissingCopies(checkup),
             .steps = steps,
             .runbook = "What is lost"};
@@ -153,7 +154,7 @@ void CheckRefusedWrites(Checkup& checkup) {
             .cause = node.id() + " reports: " + node.facts().refuses_writes() + ".",
             .impact = fail ? "Stored data is safe, but too few replicas accept writes."
                            : "Stored data is safe. The other replicas accept the writes, and keep hints.",
-            .steps = {{"Free some space, or repair the file system. Writes then resume by themselves:",
+            .steps = {{"Free some space, or repair the file system. Writes then resume automatically:",
                        {OnHost(node, "df -h"), LogCommand(node)}}},
             .screens = {"nodes", "hints"},
             .runbook = "Disks",
@@ -187,11 +188,12 @@ void CheckDamage(Checkup& checkup) {
         finding.steps.push_back(
             {"When that reason is gone, the status names the command that accepts the loss."});
       finding.severity = Severity::kUnavailable;
-      finding.impact = "Rows without a second replica come back only from a backup.";
+      finding.impact = "Rows without a second replica can be recovered only from a backup.";
     }
     if (facts.compactions_stopped()) finding.impact += " Compactions have stopped, so reads get slower.";
     finding.steps.push_back(
-        {"See whether the rebuild needs you. Replace the disk if damage recurs:", {LogCommand(node)}});
+        {"Check the log to see whether you need to act. Replace the disk if damage recurs:",
+         {LogCommand(node)}});
     return finding;
   });
 }
@@ -220,7 +222,7 @@ void CheckLostStores(Checkup& checkup) {
                 return {.severity = Severity::kUnavailable,
                         .cause = "A majority of the replicas of some keys have lost their stores.",
                         .impact = "Those keys are unavailable, and may have lost their latest writes.",
-                        .steps = {{"To go on with the newest values that are left (it asks first):",
+                        .steps = {{"To continue with the newest surviving values (this needs confirmation):",
                                    {"gyre cluster accept-loss"}}},
                         .runbook = "Closed linearizable keys"};
               });

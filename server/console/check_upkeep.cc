@@ -95,8 +95,9 @@ void CheckPartitions(Checkup& checkup) {
             .impact =
                 "A full partition refuses new keys. Deleted and expired keys count only from ten times the "
                 "limit.",
-            .steps = {{"Delete some of its keys, or let the application begin another. To see which it is:",
-                       {"gyre node stats --node " + node.id()}}},
+            .steps =
+                {{"Delete some of its keys, or have the application start a new partition. To identify it:",
+                  {"gyre node stats --node " + node.id()}}},
             .screens = {"keyspaces"},
             .runbook = "Large or hot partitions",
             .since_ms = checkup.SinceMs(large, "partition_large")};
@@ -109,7 +110,7 @@ void CheckPartitions(Checkup& checkup) {
                 return {.severity = Severity::kNote,
                         .cause = "It gets " + HumanCount(calls, "call") + " a second on " + node.id() + ".",
                         .impact = "More nodes do not make one partition faster.",
-                        .steps = {{"Spread its keys over more partitions. To see which it is:",
+                        .steps = {{"Spread its keys over more partitions. To identify it:",
                                    {"gyre node stats --node " + node.id()}}},
                         .screens = {"keyspaces"},
                         .runbook = "Large or hot partitions",

@@ -21,8 +21,8 @@ Health NotFormed(const Checkup& checkup) {
         .severity = Severity::kUnavailable,
         .title = checkup.asked().id() + " belongs to no cluster yet",
         .cause = lacks_zones ? obstacle
-                             : absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
-                                            "cluster.bootstrap_expect says. It knows ",
+                             : absl::StrCat("It is waiting for a seed that is a member, or for "
+                                            "cluster.bootstrap_expect nodes. It knows ",
                                             checkup.topology().nodes_size(), ".", obstacle.empty() ? "" : " ",
                                             obstacle),
         .impact = "It serves no reads or writes.",

@@ -68,19 +68,18 @@ std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterSta
 }
 
 Advice ToTakeOver(const Nodes& kept, const std::string& why) {
-  return {
-      Advice::Kind::kTakeOver, kept,
-      "Members and keyspaces cannot be changed: " + why +
-          ". If the other nodes are only stopped or cut off, bring them back. If they are gone for good, the "
-          "nodes that are left can take the cluster over.",
-      "gyre cluster take-over --keep" + Arguments(kept)};
+  return {Advice::Kind::kTakeOver, kept,
+          "Members and keyspaces cannot be changed: " + why +
+              ". If the other nodes are only stopped or unreachable, bring them back. If they are "
+              "permanently lost, the remaining nodes can take over the cluster.",
+          "gyre cluster take-over --keep" + Arguments(kept)};
 }
 
 Advice ToGiveUp(const Nodes& nodes) {
   return {Advice::Kind::kGiveUp, nodes,
           "The cluster waits for " + NodeNames(nodes) +
               ": tombstones are kept, and a refill or a rebalance may stall. Start each node that is down. "
-              "If one is gone for good, give it up, which declares it dead.",
+              "If one is permanently lost, declare it dead.",
           "gyre cluster give-up" + Arguments(nodes)};
 }
 
@@ -95,9 +94,8 @@ Advice ToAcceptLoss(const Nodes& nodes) {
 Advice ToAcceptDamage(NodeId node) {
   const std::string problem =
       "The store of " + NodeName(node) +
-      " is damaged, and has the only replica of some keys. The node can go on without the rows that it "
-      "cannot read. "
-      "Older values and deleted keys may reappear in their place. Restore a backup afterwards.";
+      " is damaged, and has the only replica of some keys. The node can continue without the rows that it "
+      "cannot read. Older values and deleted keys may reappear in their place. Restore a backup afterwards.";
   return {Advice::Kind::kAcceptDamage, {node}, problem, CommandToAcceptDamage(node)};
 }
 
@@ -113,7 +111,7 @@ std::string HowToDropLostRegions(const Layout& layout) {
                                       &RegionCopies::region) != keyspace.regions.end();
   };
   const bool has_copies = std::ranges::any_of(layout.keyspaces, is_there);
-  return " To go on without the lost region instead, apply a plan " +
+  return " To continue without the lost region instead, apply a plan " +
          (has_copies ? "with --copies '*:" + CopiesText(none) + "', and then one " : "") +
          "that removes its nodes.";
 }
@@ -351,7 +349,8 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
 absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
                                     const ClusterStatistics& statistics) {
   const Layout& layout = layouts.view->layout;
-  if (nodes.empty()) return absl::InvalidArgumentError("no node is named; name those that never return");
+  if (nodes.empty())
+    return absl::InvalidArgumentError("no node was specified; list the nodes that will never return");
   const Nodes participants = ParticipantsIn(layouts);
   for (const NodeId node : nodes) {
     if (layout.GaveUp(node)) continue;
@@ -365,8 +364,8 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
     if (!IsUp(statistics, node)) continue;
     return absl::FailedPreconditionError(
         NodeName(node) +
-        " is up, and nothing was changed. Take it out by gyre cluster plan --remove, which "
-        "loses nothing; or stop it for good, and then give it up");
+        " is up, and nothing was changed. Remove it with gyre cluster plan --remove, which loses nothing; or "
+        "stop it permanently, and then declare it dead");
   }
   if (absl::Status status = CheckNoneIsTooOld(participants, statistics); !status.ok()) return status;
   if (absl::Status status = CheckNoneIsCutOff(nodes, statistics); !status.ok()) return status;
@@ -376,7 +375,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
     const Nodes up = Those(participants, [&](NodeId node) { return IsUp(statistics, node); });
     return absl::FailedPreconditionError(
         OfVoters(voters, layout, "can be reached") +
-        "; nothing was changed. If the others are gone for good: gyre cluster take-over --keep" +
+        "; nothing was changed. If the others are permanently lost: gyre cluster take-over --keep" +
         Arguments(up));
   }
   return FarewellTo(nodes, layouts, statistics);
@@ -391,7 +390,7 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
     if (!IsIn(participants, node)) {
       return absl::InvalidArgumentError(
           NodeName(node) + (layouts.GaveUp(node) ? " was given up" : " is not a member") +
-          ", and cannot be kept; leave it out. New nodes follow a take-over by themselves");
+          ", and cannot be kept; leave it out. New nodes follow a take-over automatically");
     }
     if (IsUp(statistics, node)) continue;
     return absl::FailedPreconditionError(

@@ -78,9 +78,9 @@ Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica 
 Problem: db-3 is down (began 12s ago).
   db-1 cannot reach it. No write is lost, unless it used a lower W than its keyspace has now. 100%
   of the keys have 2 of 3 copies.
-  Start it again, and it catches up by itself:
+  Restart it, and it catches up automatically:
       ssh db-3 sudo systemctl restart gyred
-  If it is gone for good, declare it dead. The status then shows how to replace it:
+  If it is permanently lost, declare it dead. The status then shows how to replace it:
       gyre cluster give-up db-3
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
@@ -104,15 +104,15 @@ Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the 
 Problem: 2 nodes are down: db-2, db-3 (began 12s ago).
   db-1 cannot reach them. Some writes to 100% of the keys in keyspace "default" may be only on nodes
   that are down: keep their disks. 100% of the keys have 1 of 3 copies.
-  Start each of them again, and they catch up by themselves:
+  Restart them, and they catch up automatically:
       ssh db-2 sudo systemctl restart gyred
       ssh db-3 sudo systemctl restart gyred
-  If they are gone for good, and not just cut off, let the remaining nodes take over:
+  If they are permanently lost, and not just unreachable, let the remaining nodes take over:
       gyre cluster take-over --keep db-1
 
 Problem: Members and keyspaces cannot be changed.
   Only 1 of 3 voters can be reached, and 2 are needed.
-  Bring all members up. Their votes then return by themselves.
+  Bring all members up. Their votes are then restored automatically.
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
 db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.5.0
@@ -177,7 +177,7 @@ Recovering: 4 of 4 nodes are up. Every key has a quorum.
 Under way: A rebalance is 25% done, with about 5 min left.
   Nodes are fetching the ranges that the new layout gives them. The old copies stay until the new
   ones are complete.
-  It ends by itself. To follow it, or to pause it if clients suffer:
+  No action is needed. To monitor it, or to pause it if it slows clients down:
       gyre cluster moves
       gyre cluster moves pause
 
@@ -201,7 +201,7 @@ Degraded: 3 of 3 nodes are up. Every key has a quorum, but some have no replica 
 Problem: db-2 refuses writes (began 45s ago).
   db-2 reports: the disk is full. Stored data is safe. The other replicas accept the writes, and
   keep hints.
-  Free some space, or repair the file system. Writes then resume by themselves:
+  Free some space, or repair the file system. Writes then resume automatically:
       ssh db-2 df -h
       ssh db-2 sudo journalctl -u gyred -n 50
 
@@ -226,7 +226,7 @@ Degraded: 3 of 3 nodes are up. Every key has a quorum, but some have no replica 
 Problem: db-2 has a damaged store.
   db-2 reports: 000012.sst has a bad checksum. The store is not rebuilt yet, because it was rebuilt
   less than an hour ago. Reads of the damaged rows depend on the other replicas.
-  See whether the rebuild needs you. Replace the disk if damage recurs:
+  Check the log to see whether you need to act. Replace the disk if damage recurs:
       ssh db-2 sudo journalctl -u gyred -n 50
 
 NODE  ID        ADDRESS    STATE    SHARE   KEYS    DISK  VERSION

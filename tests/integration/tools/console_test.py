@@ -105,7 +105,8 @@ class InABrowser(unittest.TestCase):
         self.browser.find("[name=region] option")[1].click()
         self.browser.sees("Members 1", "From outside: node-3")
         cluster.link.cut("west")
-        self.inspect("regions", "overview", "west unreachable 0 of 1", "deploy/local heal", "discards every write that has not crossed")
+        self.inspect("regions", "overview", "west unreachable 0 of 1", "deploy/local heal",
+                     "discards every write that has not been replicated")
 
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3).named())
@@ -139,7 +140,7 @@ class InABrowser(unittest.TestCase):
         ids = [id_of(node) for node in lost]
         self.watch(cluster)
         cluster.kill_all(lost)
-        self.names("2 nodes are down", "Start each of them", "Members and keyspaces cannot be changed",
+        self.names("2 nodes are down", "Restart them", "Members and keyspaces cannot be changed",
                    f"gyre cluster take-over --keep {id_of(kept)}")
         self.inspect("majority", "overview")
         self.follow(cluster, "gyre cluster take-over", "--yes")

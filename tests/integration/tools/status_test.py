@@ -21,9 +21,9 @@ Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica 
 Problem: node-3 is down.
   node-1 cannot reach it. No write is lost, unless it used a lower W than its keyspace has now. 100%
   of the keys have 2 of 3 copies.
-  Start it again, and it catches up by itself:
+  Restart it, and it catches up automatically:
       deploy/local start 3
-  If it is gone for good, declare it dead. The status then shows how to replace it:
+  If it is permanently lost, declare it dead. The status then shows how to replace it:
       gyre cluster give-up node-3
 """
 TWO_DOWN = """\
@@ -33,15 +33,15 @@ Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the 
 Problem: 2 nodes are down: node-2, node-3.
   node-1 cannot reach them. Some writes to 100% of the keys in keyspace "default" may be only on
   nodes that are down: keep their disks. 100% of the keys have 1 of 3 copies.
-  Start each of them again, and they catch up by themselves:
+  Restart them, and they catch up automatically:
       deploy/local start 2
       deploy/local start 3
-  If they are gone for good, and not just cut off, let the remaining nodes take over:
+  If they are permanently lost, and not just unreachable, let the remaining nodes take over:
       gyre cluster take-over --keep node-1
 
 Problem: Members and keyspaces cannot be changed.
   Only 1 of 3 voters can be reached, and 2 are needed.
-  Bring all members up. Their votes then return by themselves.
+  Bring all members up. Their votes are then restored automatically.
 """
 
 

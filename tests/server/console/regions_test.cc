@@ -109,7 +109,7 @@ TEST(HealthOfRegions, ASilentRegionMayStillAcknowledgeWrites) {
   EXPECT_EQ(report.regions[1].lag_ms, 45'000);
   EXPECT_EQ(report.regions[2].lag_ms, 0);
   EXPECT_THAT(report.findings[0].steps[0].commands, ElementsAre("nc -vz -w 5 db-4 7401"));
-  EXPECT_THAT(cluster.LastStep().text, HasSubstr("discards every write that has not crossed"));
+  EXPECT_THAT(cluster.LastStep().text, HasSubstr("discards every write that has not been replicated"));
   EXPECT_THAT(cluster.LastStep().commands, ElementsAre("gyre cluster give-up " + MadeUpCluster::Id(4) + " " +
                                                        MadeUpCluster::Id(5) + " " + MadeUpCluster::Id(6)));
 }
@@ -177,7 +177,8 @@ TEST(HealthOfRegions, KeyspacesWhoseHomeIsLostGetAnother) {
   for (const int number : {4, 5, 6}) cluster.node(number).set_given_up(true);
   cluster.Place("spread", {{"west", 2}, {"east", 2}, {"north", 1}});
   cluster.Place("alone", {{"west", 2}});
-  EXPECT_THAT(cluster.LastStep().text, HasSubstr("The keys of \"alone\" come back only from a backup."));
+  EXPECT_THAT(cluster.LastStep().text,
+              HasSubstr("The keys of \"alone\" can be recovered only from a backup."));
   EXPECT_EQ(cluster.LastStep().commands[0],
             "gyre cluster plan --copies '*:west=0' --home spread:east --copies alone:east=2 --out plan.json");
 }
