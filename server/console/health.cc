@@ -72,15 +72,16 @@ std::string FailuresTolerated(const Checkup& checkup, size_t members) {
     return node.member() && !node.facts().stop_claimed_by().empty();
   };
   if (const size_t claimed = checkup.Where(may_stop).size(); claimed > 0)
-    return " A stop is claimed for " + HumanCount(claimed, "node") + ".";
+    return " A restart is reserved for " + HumanCount(claimed, "node") + ".";
   const std::string hasty =
       checkup.KeyspacesWhere([](const Quorums& each) { return each.write_quorum == 1; });
   if (!hasty.empty())
-    return " Any one may fail, but that can lose the latest writes to " + hasty + " (W = 1).";
+    return " Tolerates one node failure, but that can lose the latest writes to " + hasty + " (W = 1).";
   int64_t failures = INT64_MAX;
   for (const Quorums& each : checkup.quorums)
     failures = std::min({failures, each.spare, each.write_quorum - 1});
-  return failures == 1 ? " Any one may fail." : absl::StrCat(" Any ", failures, " may fail.");
+  return failures == 1 ? " Tolerates one node failure."
+                       : absl::StrCat(" Tolerates ", failures, " node failures.");
 }
 
 }  // namespace

@@ -120,7 +120,7 @@ Advice ToReplace(const Nodes& nodes, const Layouts& layouts) {
   std::string command = "gyre cluster plan";
   for (const NodeId node : nodes) command += " --replace " + ToString(node) + "=NEW";
   return {Advice::Kind::kReplace, nodes,
-          "Keys lack the replicas that were on " + NodeNames(nodes) + ", given up. " +
+          "Replace " + NodeNames(nodes) + " (declared dead) to restore the missing replicas. " +
               (layouts.moving() ? "When the rebalance has ended, start" : "Start") +
               " a new node for each, and apply this plan." + HowToDropLostRegions(layouts.view->layout),
           command + " --out plan.json"};

@@ -25,7 +25,7 @@ class StatusScreen : public testing::Test {
 
   void ExpectNoProblem() const {
     EXPECT_EQ(Shown(), R"(
-Healthy: 3 of 3 nodes are up. Any one may fail.
+Healthy: 3 of 3 nodes are up. Tolerates one node failure.
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
 db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.5.0
@@ -35,9 +35,10 @@ db-3  a0000003  db-3:7400  up     33.3%  1,200  48 KiB  0.5.0
 Last complete backup: none
 )");
     const std::string piped = Shown(/*terminal=*/false);
-    EXPECT_THAT(piped,
-                testing::EndsWith(
-                    "-\nlast complete backup: none\nHealthy: 3 of 3 nodes are up. Any one may fail.\n"));
+    EXPECT_THAT(
+        piped,
+        testing::EndsWith(
+            "-\nlast complete backup: none\nHealthy: 3 of 3 nodes are up. Tolerates one node failure.\n"));
     EXPECT_THAT(piped, testing::Not(testing::HasSubstr("up,")));
   }
 

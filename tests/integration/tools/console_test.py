@@ -25,7 +25,7 @@ from regional import RegionalCluster
 from secured import SecuredCluster
 
 SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
-QUIET = "Healthy: 3 of 3 nodes are up. Any one may fail"
+QUIET = "Healthy: 3 of 3 nodes are up. Tolerates one node failure"
 MARKUP = "<b>x</b>"
 
 

@@ -14,7 +14,7 @@ from losing import status, wait_status
 from moving import Load
 from terminal import Terminal
 
-HEALTHY = "Healthy: 3 of 3 nodes are up. Any one may fail.\n"
+HEALTHY = "Healthy: 3 of 3 nodes are up. Tolerates one node failure.\n"
 ONE_DOWN = """\
 Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 

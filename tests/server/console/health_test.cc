@@ -30,13 +30,14 @@ TEST(Health, SaysHowManyNodesMayFail) {
   EXPECT_EQ(MadeUpCluster(2).Judge().summary,
             "Healthy: 2 of 2 nodes are up. There is no replica to spare in keyspace \"default\".");
   MadeUpCluster cluster(300);
-  EXPECT_EQ(cluster.Judge().summary, "Healthy: 300 of 300 nodes are up. Any one may fail.");
+  EXPECT_EQ(cluster.Judge().summary, "Healthy: 300 of 300 nodes are up. Tolerates one node failure.");
   cluster.topology().mutable_keyspaces(0)->set_n(5);
-  EXPECT_THAT(cluster.Judge().summary, EndsWith(". Any 2 may fail."));
+  EXPECT_THAT(cluster.Judge().summary, EndsWith(". Tolerates 2 node failures."));
   cluster.AddKeyspace("fast", 3).mutable_w()->set_count(1);
   EXPECT_THAT(
       cluster.Judge().summary,
-      EndsWith(". Any one may fail, but that can lose the latest writes to keyspace \"fast\" (W = 1)."));
+      EndsWith(
+          ". Tolerates one node failure, but that can lose the latest writes to keyspace \"fast\" (W = 1)."));
   cluster.AddKeyspace("cache", 1);
   cluster.AddKeyspace("all", 3).mutable_w()->set_name(v1::Replicas::ALL);
   EXPECT_THAT(cluster.Judge().summary,
@@ -46,7 +47,7 @@ TEST(Health, SaysHowManyNodesMayFail) {
 TEST(Health, PromisesNoSpareNodeWhileAStopIsClaimed) {
   MadeUpCluster cluster(3);
   cluster.facts(2).set_stop_claimed_by("hook");
-  EXPECT_EQ(cluster.Judge().summary, "Healthy: 3 of 3 nodes are up. A stop is claimed for 1 node.");
+  EXPECT_EQ(cluster.Judge().summary, "Healthy: 3 of 3 nodes are up. A restart is reserved for 1 node.");
 }
 
 TEST(Health, AdvisesZonesIfThoseBlockTheFormation) {

@@ -68,7 +68,7 @@ TEST(HealthOfRegions, OneRegionIsNotMentioned) {
 
 TEST(HealthOfRegions, EachGroupNeedsItsOwnQuorum) {
   MadeUpRegions cluster;
-  EXPECT_EQ(cluster.Judge().summary, "Healthy: 7 of 7 nodes are up. Any one may fail.");
+  EXPECT_EQ(cluster.Judge().summary, "Healthy: 7 of 7 nodes are up. Tolerates one node failure.");
   cluster.Kill(4);
   EXPECT_EQ(cluster.States(), "healthy degraded healthy +down");
   cluster.Kill(5);
