@@ -125,24 +125,24 @@ void Backup(Session& session, const BackupFlags& flags) {
   // An earlier generation, also one in part, may have the last copy of the absent region's writes.
   if (!flags.no_prune && taken->absent_region.empty()) pruned = backup::Prune(*store, {.now = absl::Now()});
   if (!pruned.ok()) {
-    warnings.push_back("the backup is complete, but its prune has failed: " +
+    warnings.push_back("the backup is complete, but pruning failed: " +
                        std::string(pruned.status().message()));
     pruned = backup::PruneResult();
   }
   warnings.insert(warnings.end(), pruned->warnings.begin(), pruned->warnings.end());
   if (!pruned->damage.ok()) warnings.emplace_back(pruned->damage.message());
   if (pruned->blocked)
-    warnings.emplace_back("damage keeps prunes from freeing space: run gyre backups check");
+    warnings.emplace_back("damage prevents pruning from freeing space: run gyre backups check");
   std::ranges::copy(backup::LifecycleWarnings(*store), std::back_inserter(warnings));
   for (const std::string& warning : store->warnings()) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
   }
   PrintTaken(session, flags.location, *taken, *pruned, warnings);
   if (taken->absent_region.empty()) return;
-  session.FailHere(absl::UnavailableError(
-      absl::StrCat("generation ", taken->generation.number,
-                   " was stored, but only in part: it lacks the writes that had not crossed from region ",
-                   taken->absent_region, ". Take another backup when that region is back")));
+  session.FailHere(absl::UnavailableError(absl::StrCat(
+      "generation ", taken->generation.number,
+      " was stored, but only in part: it lacks the writes that had not been replicated from region ",
+      taken->absent_region, ". Take another backup when that region is back")));
 }
 
 }  // namespace
@@ -166,7 +166,7 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(
       "--hold", [&options] { options.hold = true; },
-      "Pause writes for up to a second, for a point-in-time backup (default if a keyspace is linearizable)");
+      "Pause writes for up to a second, for a consistent snapshot (default if a keyspace is linearizable)");
   command
       .add_flag_callback(
           "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
@@ -176,12 +176,12 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
   AddRetention(command, options.retention);
   command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
   Explain(command,
-          "The cluster keeps serving meanwhile. A directory is on the machine where you run gyre, and is "
-          "created if needed. Each run adds a generation: a complete backup that shares unchanged data with "
-          "earlier ones. If a run is interrupted, repeat the command to resume.\n"
+          "The cluster keeps serving requests during a backup. A directory path refers to the machine where "
+          "you run gyre, and is created if needed. Each run adds a generation: a complete backup that shares "
+          "unchanged data with earlier ones. If a run is interrupted, repeat the command to resume.\n"
           "\n"
-          "Old generations are then pruned. The repository remembers all --keep flags. gyre cluster "
-          "restore brings the data back, and gyre help environment lists the variables for S3.",
+          "Old generations are then pruned. The repository saves all --keep options. gyre cluster restore "
+          "brings the data back, and gyre help environment lists the variables for S3.",
           {{"Take a backup, and check that it can be read",
             "gyre cluster backup ./backups\n"
             "gyre backups check ./backups"},

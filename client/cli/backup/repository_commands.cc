@@ -147,7 +147,7 @@ void CheckGenerations(Session& session, const OpenedRepository& repository, cons
                        {"warnings", repository.store.warnings()}});
   if (damaged.empty()) return;
   session.FailHere(absl::DataLossError("there is damage in " + GenerationsText(damaged) +
-                                       ". gyre cluster backup --verify adds a sound one, and gyre cluster "
+                                       ". gyre cluster backup --verify adds an intact one, and gyre cluster "
                                        "restore --skip-damaged restores what is left"));
 }
 
@@ -217,8 +217,8 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   session.json ? session.Print(PruneJson(*pruned)) : PrintPruned(session, *pruned, /*dry_run=*/false);
   if (!pruned->in_use.empty())
-    session.FailHere(absl::FailedPreconditionError("a restore reads " + GenerationsText(pruned->in_use) +
-                                                   "; try again when it has ended"));
+    session.FailHere(absl::FailedPreconditionError("a restore is reading " + GenerationsText(pruned->in_use) +
+                                                   "; try again when it has finished"));
 }
 
 }  // namespace
@@ -263,8 +263,8 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   AddRetention(prune, flags->retention);
   prune.add_flag("--dry-run", flags->dry_run, "Only show what would be removed");
   Explain(prune,
-          "Every backup prunes by itself. Here, the --keep flags apply to this run only. The last copy "
-          "of a keyspace is never pruned, but its generation loses the other keyspaces.",
+          "Every backup prunes automatically. The --keep options given to this command are not saved. The "
+          "last copy of a keyspace is never pruned, but the other keyspaces are removed from its generation.",
           {{"See what a shorter history would remove",
             "gyre backups prune ./backups --keep 3 --keep-for 1d --dry-run"}});
 
@@ -273,8 +273,10 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
       ->required()
       ->transform(WholeNumber(0, UINT32_MAX));
   forget.add_flag("--yes", flags->sure, "Do not ask for confirmation");
-  Explain(forget, "This cannot be undone, and can remove the last copy of a keyspace. It asks first.",
-          {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
+  Explain(
+      forget,
+      "This cannot be undone, and can remove the last copy of a keyspace. The command asks for confirmation.",
+      {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
 
   AddPassphraseCommand(*backups, session);
 }

@@ -101,7 +101,7 @@ std::string ChoiceLeft(const ClusterInfo& info, const NodeIds& ids) {
   if (std::ranges::none_of(ids, barred_alone))
     return "waiting does not help, because these nodes share keys: restart fewer at once";
   return "waiting does not help, because such a keyspace needs all its replicas: give it more replicas or a "
-         "lower r and w, or accept with --except KEYSPACE that its calls may fail during the restart";
+         "lower r and w, or accept with --except KEYSPACE that its requests may fail during the restart";
 }
 
 // A stop hook may name a keyspace that was dropped since. An error would let its node stop out of turn.
@@ -145,8 +145,8 @@ void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
   command.add_option("--zone", asked.zone, "Check all members of this zone together")
       ->type_name("ZONE")
       ->excludes(nodes);
-  command.add_flag("--wait", asked.wait, "Wait until it is safe, unless waiting cannot help");
-  command.add_option("--except", asked.except, "Accept that calls to this keyspace may fail")
+  command.add_flag("--wait", asked.wait, "Wait until stopping is safe; fail if waiting cannot help");
+  command.add_option("--except", asked.except, "Allow requests to this keyspace to fail")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }

@@ -52,9 +52,9 @@ class MemberSetting {
       const std::string reason = wait.ok() ? wait->reason : std::string(wait.status().message());
       if (wait.ok() && wait->advances) advanced_at = SteadyNow();
       if (flags_.dry_run || SteadyNow() - advanced_at >= limit_) {
-        return session_.Fail(info.ok() ? kOtherFailure : kUnavailable,
-                             info.ok() ? "FAILED_PRECONDITION" : "UNAVAILABLE",
-                             "not finished, so switch no node off, and run this again later: " + reason);
+        return session_.Fail(
+            info.ok() ? kOtherFailure : kUnavailable, info.ok() ? "FAILED_PRECONDITION" : "UNAVAILABLE",
+            "not finished, so do not shut down any node, and run this again later: " + reason);
       }
       note.Say(session_, reason);
     }
@@ -93,7 +93,7 @@ class MemberSetting {
   }
 
   static Wait ForRebalance(const ClusterInfo& info, bool paused) {
-    if (paused) return {"the rebalance is paused: gyre cluster moves resume lets it go on"};
+    if (paused) return {"the rebalance is paused: continue it with gyre cluster moves resume"};
     return {info.rebalance_waits_for.empty() ? "data moves" : info.rebalance_waits_for,
             std::ranges::none_of(info.nodes, Hinders)};
   }
@@ -139,8 +139,8 @@ class MemberSetting {
     // Planning again would undo an operator's abort, or fight another run that has another list.
     if (!may_plan_) {
       return absl::AbortedError(
-          "the rebalance was aborted, or somebody else changed the members meanwhile. Switch no node off, "
-          "and run this again if the list still holds");
+          "the rebalance was aborted, or someone else changed the members in the meantime. Do not shut down "
+          "any node, and run this again if the list is still correct");
     }
     auto plan = session_.Admin().Plan(changes);
     if (!plan.ok()) return AfterRefusal(WithPlanCommand(plan.status(), changes));
@@ -202,17 +202,17 @@ class MemberSetting {
 
 void AddSetMembersCommand(CLI::App& cluster, Session& session) {
   CLI::App* command =
-      cluster.add_subcommand("set-members", "Add and remove nodes until just these are members");
+      cluster.add_subcommand("set-members", "Add and remove nodes to match a list of members");
   const auto flags = std::make_shared<SetMembersFlags>();
   Declaration& declared = flags->declared;
   command->add_option("NODE", declared.nodes, "All nodes that should be members")
       ->required()
       ->transform(NodeName());
   command->add_flag("--replace-empty", declared.replace_empty,
-                    "Give up and replace a member that came back with an empty disk");
+                    "Declare dead and replace a member that restarted with an empty disk");
   command->add_flag("--allow-fewer-copies", declared.allow_fewer_copies,
                     "Allow shrinking to fewer members than a keyspace's N");
-  command->add_option("--only-region", declared.region, "Leave the members of other regions as they are")
+  command->add_option("--only-region", declared.region, "Change only the members of this region")
       ->type_name("REGION")
       ->check(NotEmpty());
   command->add_option("--wait-for", flags->wait_for, "Fail after being blocked for this long (default 5m)")
@@ -220,8 +220,8 @@ void AddSetMembersCommand(CLI::App& cluster, Session& session) {
   command->add_flag("--dry-run", flags->dry_run, "Show the plan, change nothing, and do not wait");
   Explain(*command,
           "Every member that is not listed is removed. The command waits until all listed nodes are known, "
-          "applies one plan, and waits until the data has moved. After exit code 0 you may switch the other "
-          "nodes off. Ctrl-C only ends the wait, and you can run it again at any time.\n"
+          "applies one plan, and waits until the data has moved. After exit code 0 you can shut down the "
+          "removed nodes. Ctrl-C only ends the wait, and you can run it again at any time.\n"
           "A NODE is a name, an address HOST:PORT, or at least 8 digits of an id. gyre cluster plan --help "
           "shows how to start a new node.",
           {{"Grow to four nodes", "gyre cluster set-members node-1 node-2 node-3 node-4", Given::kNewNode},
