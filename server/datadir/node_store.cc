@@ -78,7 +78,7 @@ EngineWrite Fact(std::string_view name, std::string value) {
 
 // What makes a store, which may lack what its node confirmed, one that fills. It writes under other names
 // than those before it did, as nobody knows what they wrote last.
-absl::StatusOr<std::vector<EngineWrite>> ClaimToFill(Identity& identity, bool set_back = false) {
+absl::StatusOr<std::vector<EngineWrite>> ClaimToFill(Identity& identity, bool set_back) {
   if (absl::Status status = identity.CountStore(set_back, WallMs()); !status.ok()) return status;
   const ActorState actor = {.incarnation = FirstIncarnationOf(identity.stores()), .clean = true};
   const auto [votes, forgotten] = Membership::VotesForgotten();
@@ -110,7 +110,7 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
   absl::StatusOr<std::vector<EngineWrite>> claim =
       std::vector<EngineWrite>{Fact(kMetaOwner, Bytes64(identity.node().value))};
   if (lost) {
-    claim = ClaimToFill(identity);
+    claim = ClaimToFill(identity, /*set_back=*/true);  // The identity may be an old copy.
     if (!claim.ok()) return claim.status();
     claim->push_back(FactOfEmptyStore());
     spdlog::warn(

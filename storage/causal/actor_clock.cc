@@ -15,8 +15,10 @@ constexpr uint64_t kTimesMax = kCounterMax / 2;
 }  // namespace
 
 uint64_t NextStoreNumber(uint64_t stores, bool set_back, uint64_t wall_ms) {
-  return set_back || stores >= kCountedStoresMax ? std::max({stores + 1, wall_ms, kCountedStoresMax})
-                                                 : stores + 1;
+  if (!set_back && stores < kCountedStoresMax) return stores + 1;
+  // If the clock is behind, the next number would begin among the incarnations of the last store.
+  const uint64_t number = wall_ms > stores ? wall_ms : stores + (uint64_t{1} << 20);
+  return std::max(number, kCountedStoresMax);
 }
 
 uint32_t FirstIncarnationOf(uint64_t store) {

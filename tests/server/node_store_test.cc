@@ -75,7 +75,7 @@ class NodeStoreTest : public testing::Test {
     EXPECT_GT(identity_->stores(), stores_);
     const auto actor = DecodeActorState(*opened->engine->Get(Table::kMeta, kMetaActor));
     ASSERT_TRUE(actor.ok());
-    EXPECT_EQ(actor->incarnation, identity_->stores() << 20);
+    EXPECT_EQ(actor->incarnation, FirstIncarnationOf(identity_->stores()));
     // Votes may be among what was not read.
     const auto [votes, forgotten] = Membership::VotesForgotten();
     EXPECT_EQ(*opened->engine->Get(Table::kMeta, votes), forgotten);
@@ -98,6 +98,31 @@ TEST_F(NodeStoreTest, AWholeStoreIsOpenedAsItIs) {
   EXPECT_FALSE(opened->set_aside);
   EXPECT_EQ(opened->rebuilt_ms, 0u);
   EXPECT_EQ(identity_->stores(), stores_);
+}
+
+// After each lost disk, the operator puts back the same copy of the identity file.
+TEST_F(NodeStoreTest, NewStoresBesideAnOldIdentityHaveDifferentIncarnations) {
+  const std::string data_dir = identity_->data_dir();
+  const std::string copy = directory_.path() + "/copy";
+  fs::copy_file(Path("identity"), copy);
+  std::vector<uint32_t> incarnations;
+  for (int disk = 0; disk < 2; ++disk) {
+    identity_.reset();
+    fs::remove_all(data_dir);
+    fs::create_directory(data_dir);
+    fs::copy_file(copy, data_dir + "/identity");
+    identity_.emplace(*OpenIdentity(data_dir));
+    const absl::StatusOr<NodeStore> opened = Open();
+    ASSERT_TRUE(opened.ok()) << opened.status();
+    incarnations.push_back(DecodeActorState(*opened->engine->Get(Table::kMeta, kMetaActor))->incarnation);
+  }
+  EXPECT_NE(incarnations[0], incarnations[1]);
+}
+
+TEST(NextStoreNumber, LeavesRoomForTheLastStoreIfTheClockIsBehind) {
+  constexpr uint64_t kLast = 1'700'000'000'000;
+  EXPECT_EQ(NextStoreNumber(kLast, /*set_back=*/true, kLast + 5000), kLast + 5000);
+  EXPECT_EQ(NextStoreNumber(kLast, /*set_back=*/true, kLast - 5000), kLast + (1 << 20));
 }
 
 MoveState HalfFetched() {

@@ -81,7 +81,7 @@ void SimNode::LoseDisk() {
   world_.Add(Count::kDisksLost);
   world_.Trace(name_, [] { return "has lost its disk"; });
   EraseAll();
-  ClaimToFill();
+  ClaimToFill(/*set_back=*/true);
   const EngineWrite empty[] = {FactOfEmptyStore()};
   const absl::Status written = engine_.Apply(empty, Durability::kDisk, "");
   assert(written.ok());
