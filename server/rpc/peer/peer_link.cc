@@ -76,7 +76,7 @@ void PeerLink::AddFrame(LayoutMark layout) {
 std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batch) {
   std::vector<Message> refusals;
   absl::MutexLock lock(&mutex_);
-  if (!held_ || !up()) {
+  if (!held_) {
     counters_.peer_messages_dropped.fetch_add(batch.size(), std::memory_order_relaxed);
     return refusals;
   }
@@ -106,7 +106,7 @@ std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batc
       frame.Add(std::move(message));
     }
   }
-  WriteNext();
+  if (up()) WriteNext();
   return refusals;
 }
 
@@ -124,7 +124,7 @@ void PeerLink::OnWriteDone(bool ok) {
   waiting_bytes_ -= outgoing_.front().bytes;
   outgoing_.pop_front();
   if (!ok) return Close();
-  WriteNext();
+  if (up()) WriteNext();
 }
 
 // The first read brings the welcome. Later ones bring it again (link_beats.h), or end with the stream.
@@ -135,6 +135,7 @@ void PeerLink::OnReadDone(bool ok) {
   absl::MutexLock lock(&mutex_);
   if (!welcome) return Close();
   disk_stall_ = welcome_.disk_stall().size() <= kSmallBytes ? welcome_.disk_stall() : "its disk stalls";
+  WriteNext();
   StartRead(&welcome_);
 }
 

@@ -42,9 +42,10 @@ class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcom
   // `changed` is called, on gRPC's threads and with no lock held, after up() changed.
   static std::shared_ptr<PeerLink> Open(Ends ends, std::function<void()> changed, const World& world);
 
-  // Dropped, and counted, while the link is not up. Where too much waits already, what is large is dropped
-  // first: an answer with rows becomes one that refuses, and for what asked for an answer one that refuses is
-  // returned, so that nobody waits in vain.
+  // Messages wait until the welcome has arrived, because the peer may send requests as soon as it has sent
+  // that. They are dropped, and counted, once the link has closed. Where too much waits already, what is
+  // large is dropped first: an answer with rows becomes one that refuses, and for what asked for an answer
+  // one that refuses is returned, so that nobody waits in vain.
   std::vector<Message> Send(LayoutMark layout, std::vector<Message> batch);
 
   size_t waiting_bytes() const {
