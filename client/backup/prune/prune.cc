@@ -206,9 +206,12 @@ absl::Status PruneHeads(ObjectStore& store, const PruneOptions& options, PruneRe
   if (!plan.ok()) return plan.status();
   absl::StatusOr<std::set<uint64_t>> leased = LeasedManifests(store, options.now, DeadLeases::kIgnore);
   if (!leased.ok()) return leased.status();
+  std::set<uint64_t> interrupted;
+  absl::Status listed = AddInterrupted(store, *history, options.now, interrupted, result);
+  // An interrupted restore does not stop `forget`, and neither does an unreadable checkpoint.
   if (options.forget.empty()) {
-    if (absl::Status status = AddInterrupted(store, *history, options.now, *leased, result); !status.ok())
-      return status;
+    if (!listed.ok()) return listed;
+    leased->merge(interrupted);
   }
   for (const auto& [number, remaining] : *plan) {
     const Generation* const generation = history->Find(number);
@@ -221,6 +224,8 @@ absl::Status PruneHeads(ObjectStore& store, const PruneOptions& options, PruneRe
       status = remaining.empty() ? RemoveHead(store, number) : TrimGeneration(store, *generation, remaining);
     if (status.ok()) {
       (remaining.empty() ? result.removed : result.trimmed).push_back(number);
+      if (generation != nullptr && interrupted.contains(generation->manifest))
+        result.unresumable.push_back(number);
       continue;
     }
     if (remaining.empty() || absl::IsUnavailable(status)) return status;

@@ -19,9 +19,10 @@ struct PruneOptions {
 };
 
 struct PruneResult {
-  std::vector<uint64_t> removed;  // numbers of generations
-  std::vector<uint64_t> trimmed;  // these keep only the keyspaces of which they are the last copy
-  std::vector<uint64_t> in_use;   // that stay, because a restore reads them, or was interrupted
+  std::vector<uint64_t> removed;      // numbers of generations
+  std::vector<uint64_t> trimmed;      // these keep only the keyspaces of which they are the last copy
+  std::vector<uint64_t> in_use;       // that stay, because a restore reads them, or was interrupted
+  std::vector<uint64_t> unresumable;  // forgotten, although an interrupted restore needs them
   uint64_t freed_bytes = 0;
   std::string postponed;  // why unused objects stay until a later prune; empty: none does
   bool blocked = false;   // that reason is damage, and does not pass

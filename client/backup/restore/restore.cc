@@ -216,11 +216,24 @@ absl::Status Restoring::AwaitRegions(const Client& client) const {
 }
 
 // A restore of `orders` is interrupted, and the nightly backup saves half of `orders`. The same command would
-// now restore that half, and report success.
+// now restore that half, and report success. That holds also if the first generation was removed meanwhile.
 absl::Status Restoring::CheckIsNoBackupOfItself(const ClusterInfo& cluster, const Place& interrupted) const {
   const Generation& chosen = manifest_.generation;
-  if (options_.selection.generation || options_.selection.at_ms || chosen.cluster_id != cluster.cluster_id)
-    return absl::OkStatus();
+  const bool is_safe =
+      options_.selection.generation || options_.selection.at_ms || chosen.cluster_id != cluster.cluster_id;
+  if (interrupted.manifest != manifest_.identity &&
+      std::ranges::count(history_.generations, interrupted.manifest_id(), &Generation::manifest) == 0) {
+    const std::string gone = "a restore was interrupted, and its generation is no longer available. ";
+    if (!is_safe) {
+      return absl::FailedPreconditionError(gone + "The backup in " + NameOf(chosen) +
+                                           " may hold only its unfinished work. Check the number of keys "
+                                           "with gyre backups list --keyspaces, and choose with --" +
+                                           NameOf(chosen) + " or another number");
+    }
+    options_.warn(gone + "This one starts again from " + NameOf(chosen) +
+                  ", so check that no keys are missing afterwards");
+  }
+  if (is_safe) return absl::OkStatus();
   for (const Generation& begun : history_.generations) {
     if (begun.number == chosen.number) break;
     if (begun.manifest != interrupted.manifest_id()) continue;

@@ -105,10 +105,13 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
     session.Print("freed " +
                   (session.terminal ? HumanBytes(result.freed_bytes) : DecimalBytes(result.freed_bytes)));
   if (!result.in_use.empty())
-    session.PrintWrapped("kept for a restore that runs, or was interrupted: " +
-                         GenerationsText(result.in_use));
-  if (!result.postponed.empty())
+    session.Warn("kept for a restore that is running or was interrupted: " + GenerationsText(result.in_use) +
+                 ". Finish that restore to free the space");
+  if (result.blocked) {
+    session.Warn("unused files stay until the damage is repaired: " + result.postponed);
+  } else if (!result.postponed.empty()) {
     session.PrintWrapped("unused files stay until a later prune: " + result.postponed);
+  }
 }
 
 std::string GenerationsText(const std::vector<uint64_t>& numbers) {

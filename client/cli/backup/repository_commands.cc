@@ -208,14 +208,27 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
   const std::vector<backup::Generation>& all = repository.history.generations;
   if (!all.empty() && std::ranges::count(flags.forget, all.back().number) > 0)
     absl::StrAppend(&question, "Generation ", all.back().number, " is the newest. ");
+  backup::PruneOptions options = {
+      .forget = {flags.forget.begin(), flags.forget.end()}, .dry_run = true, .now = absl::Now()};
+  if (!flags.sure) {
+    const absl::StatusOr<backup::PruneResult> planned = backup::Prune(repository.store, options);
+    if (planned.ok() && !planned->unresumable.empty())
+      question += "An interrupted restore needs " + GenerationsText(planned->unresumable) + ". ";
+  }
   question += "Remove " + GenerationsText(flags.forget) + " for good?";
   if (!flags.sure && !SomebodyCanBeAsked()) return session.FailUsage(question + " Then add --yes");
   if (!flags.sure && !Agrees(Escaped(question, /*keeps_layout=*/false)))
     return session.Fail(kOtherFailure, "CANCELLED", "nothing was removed");
-  const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(
-      repository.store, {.forget = {flags.forget.begin(), flags.forget.end()}, .now = absl::Now()});
+  options.dry_run = false;
+  options.now = absl::Now();
+  const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   session.json ? session.Print(PruneJson(*pruned)) : PrintPruned(session, *pruned, /*dry_run=*/false);
+  if (!pruned->unresumable.empty()) {
+    session.Warn("an interrupted restore of " + GenerationsText(pruned->unresumable) +
+                 " can no longer be resumed, so its cluster may lack keys. Restore another generation that "
+                 "has them, with --generation");
+  }
   if (!pruned->in_use.empty())
     session.FailHere(absl::FailedPreconditionError("a restore is reading " + GenerationsText(pruned->in_use) +
                                                    "; try again when it has finished"));

@@ -75,8 +75,17 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
     print_created("keyspaces", restored.created_keyspaces);
   print_created("tables", restored.created_tables);
   if (total.differing > 0)
-    session.PrintWrapped(absl::StrCat("keys that differed from the backup: ", total.differing,
-                                      options.overwrite ? "" : "; to replace them, add --overwrite"));
+    session.PrintWrapped(absl::StrCat("keys that differed from the backup: ", total.differing));
+  if (total.differing > 0 && !options.overwrite) {
+    session.Warn(absl::StrCat("keys that differ from the backup ", were, " left unchanged: ", total.differing,
+                              ". To replace them, add --overwrite"));
+  }
+  // A prefix that matches nothing, and damage, have messages of their own.
+  if (total.keys() + total.expired == 0 && options.selection.prefix.empty() && restored.skipped.empty()) {
+    session.Warn(absl::StrCat("generation ", restored.generation.number,
+                              " has no keys to restore in the selected keyspaces; gyre backups list "
+                              "--keyspaces shows what each generation has"));
+  }
   if (restored.resumed)
     session.Note(options.dry_run ? "this would resume an interrupted restore"
                                  : "this resumed an interrupted restore, so some keys that were there "

@@ -96,6 +96,52 @@ class Restores(ClusterTest):
         self.assertEqual((restored["resumed"], counts(restored)), (True, {"written": 20, "kept": 1, "differing": 1}))
         self.assertEqual(counts(restored["keyspaces"][0]), {"written": 1, "kept": 20, "differing": 1})
 
+    def test_the_generation_of_an_interrupted_restore_does_not_go_unnoticed(self):
+        self.cluster.create_keyspace("films", n=1)
+        self.node.put(b"large", b"x" * 2000, keyspace="films")
+        for _ in range(2):
+            self.repository.backup(self.cluster)
+        location = self.repository.location
+        with Cluster(1, {"limits": {"value_bytes": "1KiB"}}) as target:
+            restore = ("cluster", "restore", location, "--only", "films")
+            self.assertIn("resumes the restore", target.cli(*restore, "--generation", "1").stderr)
+            pruned = target.cli("backups", "prune", location, "--keep", "1", "--keep-for", "0s")
+            self.assert_exit(0, pruned, "warning: kept for a restore that is running or was interrupted: generation 1.")
+            self.assertNotIn(b"restore", pruned.stdout)
+            target.nodes[0].put(b"small", b"v", keyspace="films")
+            self.repository.backup(target, "--adopt", "--no-prune")
+            self.assert_exit(2, target.cli("backups", "forget", location, "1"), "An interrupted restore needs generation 1.")
+            self.assert_exit(0, target.cli("backups", "forget", location, "1", "--yes"),
+                             "warning: an interrupted restore of generation 1 can no longer be resumed")
+            self.assertEqual(target.cli("backups", "forget", location, "2", "--yes").stderr, "")
+            self.assert_exit(1, target.cli(*restore), "generation 3 may hold only its unfinished work")
+            self.assert_exit(0, target.cli(*restore, "--generation", "3"), "its generation is no longer available")
+            self.assertEqual(self.repository.restore(target, "--only", "films")["warnings"], [])
+
+    def test_a_restore_that_writes_nothing_warns_on_stderr(self):
+        for name in ("spoilt", "vacant"):
+            self.cluster.create_keyspace(name, n=1)
+        self.node.put(b"k", b"good", keyspace="spoilt")
+        self.repository.backup(self.cluster)
+        self.node.put(b"k", b"garbage", keyspace="spoilt")
+        for flags, warning in (
+                (["spoilt"], "gyre: warning: keys that differ from the backup were left unchanged: 1. To replace them, add --overwrite\n"),
+                (["spoilt", "--overwrite"], ""),
+                (["spoilt"], ""),
+                (["vacant"], "gyre: warning: generation 1 has no keys to restore in the selected keyspaces; "
+                             "gyre backups list --keyspaces shows what each generation has\n")):
+            result = self.cluster.cli("cluster", "restore", self.repository.location, "--only", *flags)
+            self.assertEqual((result.code, result.stderr), (0, warning))
+
+    def test_damage_that_blocks_forget_is_reported_on_stderr(self):
+        for _ in range(3):
+            self.repository.backup(self.cluster)
+        for folder in ("generations", "spares"):
+            pathlib.Path(self.repository.location, folder, "00000001.jsonl").write_text("x\n")
+        result = self.cluster.cli("backups", "forget", self.repository.location, "2", "--yes")
+        self.assert_exit(0, result, "warning: unused files stay until the damage is repaired: ")
+        self.assertEqual(result.stdout, b"removed generation 2\n")
+
     def test_it_waits_for_a_busy_cluster(self):
         for name in ("linearizable", "siblings"):
             self.cluster.create_keyspace(name, n=1, conflict=name)
