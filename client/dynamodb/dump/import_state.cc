@@ -110,8 +110,15 @@ ImportStep NextImportStep(const ImportState& state, const ImportRequest& request
     if (!request.resolves_conflicts && !request.again) CheckNoConflicts(state);
     return ImportStep::kBegin;
   }
-  if (state.source == request.source)
-    return request.again ? ImportStep::kBegin : state.run.empty() ? ImportStep::kSkip : ImportStep::kResume;
+  if (state.source == request.source) {
+    if (request.again) return ImportStep::kBegin;
+    if (state.run.empty()) return ImportStep::kSkip;
+    if (request.replaces && state.counts.kept > 0)
+      throw Invalid("the interrupted import has kept ", state.counts.kept,
+                    " existing item(s), which resuming would not replace. Resume it with --existing keep, or "
+                    "import only this source with --again --existing replace");
+    return ImportStep::kResume;
+  }
   const std::optional<ExportSummary>& summary = request.summary;
   const bool is_of_origin = summary && summary->table_id == state.origin;
   if (!request.again) {

@@ -67,6 +67,7 @@ struct ImportRequest {
   bool ignore_order = false;
   bool is_one_of_several = false;   // The command has found other exports, too.
   bool resolves_conflicts = false;  // --existing is keep or replace.
+  bool replaces = false;            // --existing is replace.
 };
 
 enum class ImportStep : uint8_t {

@@ -136,6 +136,9 @@ void ExportTable(Tables tables, const TransferOptions& options) {
     const uint64_t items = Exporter(live, *table, store, place).Run(options.threads);
     Say(stdout, Join(table->name, ": exported ", items));
     Say(stdout, folder);
+    if (items == 0)
+      Say(stderr,
+          Join("warning: the table ", Quoted(table->name), " has no items; check --table and --endpoints"));
   } catch (const Error& error) {
     throw Invalid(error.message(), ". The export is incomplete; remove ", folder, " and export again");
   }

@@ -191,7 +191,8 @@ class Importer {
                                    again,
                                    options_.ignore_order,
                                    is_one_of_several,
-                                   options_.existing.value_or(IfExisting::kReject) != IfExisting::kReject};
+                                   options_.existing.value_or(IfExisting::kReject) != IfExisting::kReject,
+                                   options_.existing == IfExisting::kReplace};
     const ImportStep step = Naming(source.location, [&] { return NextImportStep(saved_, request); });
     if (step == ImportStep::kSkipOld) {
       Say(stdout,
@@ -334,6 +335,8 @@ class Importer {
         Join(name_, ": added ", counts.added, ", replaced ", counts.replaced, ", deleted ", counts.deleted,
              ", unchanged ", counts.unchanged, ", kept ", counts.kept, ", rejected ", counts.rejected));
     if (source.summary) ReportTime();
+    if (counts.records() == 0 && !source.incremental())
+      Say(stderr, Join("warning: ", source.location, " has no items; check that it is the right source"));
     if (counts.revived > 0)
       Say(stderr, Join("warning: the export updates ", counts.revived,
                        " item(s) that the table lacked, as after a delete or an expiry; they were added"));

@@ -84,7 +84,7 @@ class Imports(ClusterTest):
     def assert_no_table(self):
         self.assertNotIn(self.name, self.client.must("ListTables")["TableNames"])
 
-    def import_with_a_pause(self, meanwhile, threads=1):
+    def import_with_a_pause(self, meanwhile, *flags, threads=1):
         """Imports 700 items from a read-only bucket, which calls meanwhile(process) before it serves the last 100 for loading."""
         def answer(request):
             path = self.root / request.path.removeprefix("/bucket/")
@@ -97,7 +97,8 @@ class Imports(ClusterTest):
         readings = itertools.count()
         folder = write_export(self.root, [lines(600), lines(600, 700)]).relative_to(self.root)
         with Endpoint(answer) as bucket:
-            process = subprocess.Popen([*DIE_WITH_PARENT, *self.command("import", f"s3://bucket/{folder}", "--threads", threads)],
+            command = self.command("import", f"s3://bucket/{folder}", "--threads", threads, *flags)
+            process = subprocess.Popen([*DIE_WITH_PARENT, *command],
                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                        env={**ENVIRONMENT, **bucket.environment, "S3_STALL_SECONDS": "120"})
             said = process.communicate(timeout=200)[0]
@@ -341,6 +342,18 @@ class Imports(ClusterTest):
         self.fails("unfinished import", self.file("other", "[]"))
         self.assertRegex(self.fails("rejected 1\n", self.root), "(?s)resuming after 256 items.*1.json.gz:100: rejected")
         self.assert_has([*map(parcel, range(1, 699)), key(699)])
+
+    def test_an_import_that_has_kept_items_does_not_resume_with_replace(self):
+        self.does("added 1", self.file("ours", json.dumps(OURS)))
+        self.import_with_a_pause(subprocess.Popen.kill, "--existing", "keep")
+        self.assertIn("--again", self.fails("has kept 1 existing item(s)", self.root, "--existing", "replace"))
+        self.does("replaced 1,", self.root, "--again", "--existing", "replace")
+        self.assert_has(map(parcel, range(700)))
+
+    def test_an_empty_source_gets_a_warning_unless_it_is_incremental(self):
+        self.does("has no items; check that it is the right source", write_export(self.root / "aws", [[]]))
+        self.does(f"warning: the table '{self.name}' has no items", self.root / "out", verb="export")
+        self.assertNotIn("warning", self.does("added 0", write_export(self.root / "aws", [[]], (0, 1))))
 
     def test_an_import_waits_for_a_node_that_restarts(self):
         def answer(request):
