@@ -107,7 +107,8 @@ void Import::Look(const Work& work) {
 
 Import::Settled Import::Answered(uint64_t but) const {
   return {.rows = added_ - calls_.size() - but,
-          .rejects_bytes = rejects_ == nullptr ? 0 : rejects_->Flush().value_or(0)};
+          .rejects_bytes = rejects_ == nullptr ? 0 : rejects_->Flush().value_or(0),
+          .unsaved_failures = rejects_ == nullptr ? failures_.count() : 0};
 }
 
 void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
@@ -145,6 +146,8 @@ void Import::Finish(const absl::Status& ended, const Json& remarks) {
     session_.Print(absl::StrCat("imported ", imported_, ", failed ", failures_.count(),
                                 expired_ > 0 ? absl::StrCat(", expired ", expired_) : ""));
   }
+  if (ended.ok() && expired_ > 0 && imported_ + failures_.count() == 0)
+    session_.Warn("nothing was imported, because all rows have expired; check their expires_at");
   if (!ended.ok()) failures_.End(absl::IsInvalidArgument(ended) ? kUsage : kOtherFailure, ended);
 }
 

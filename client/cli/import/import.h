@@ -36,8 +36,9 @@ class Import {
   // What who goes on may leave out: the first rows, up to one that the cluster did not take though it was
   // right.
   struct Settled {
-    uint64_t rows = 0;           // of those added
-    uint64_t rejects_bytes = 0;  // of the file of rejects, when it had these
+    uint64_t rows = 0;              // of those added
+    uint64_t rejects_bytes = 0;     // of the file of rejects, when it had these
+    uint64_t unsaved_failures = 0;  // those of them that failed, if there is no such file
   };
   Settled settled() const { return missed_.value_or(Answered(0)); }
   // Whether there is such a row.

@@ -3,6 +3,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <memory>
@@ -54,7 +55,8 @@ class Importing {
     absl::Status status = FindPlace();
     if (!status.ok()) return session_.FailHere(status);
     if (status = Connect(); !status.ok()) return session_.Fail(status, Effect::kRead);
-    status = OpenRejects();
+    status = CheckKeyspace();
+    if (status.ok()) status = OpenRejects();
     if (!status.ok()) return session_.FailHere(status);
     Import import(session_, *client_, rejects_.get(), TtlOf(flags_.ttl));
     if (place_) EndOnInterrupt();
@@ -64,6 +66,11 @@ class Importing {
     if (status.ok() && is_empty_) session_.Warn(input_.name() + " has no rows");
     if (before_.rejects_bytes > 0)
       session_.Warn("rows that failed before the interruption are not counted here; see " + flags_.rejects);
+    if (before_.unsaved_failures > 0) {
+      session_.Warn(absl::StrCat(
+          "rows that failed before the interruption are not counted here: ", before_.unsaved_failures,
+          ". To collect them, import the whole file with --rejects FILE, without --resume"));
+    }
     rejects_kept_ = import.CheckRejects().ok();
     End(import, /*may_go_on=*/!rejects_kept_ || absl::IsUnavailable(status) || absl::IsCancelled(status) ||
                     (rejects_ == nullptr && import.missed()));
@@ -104,7 +111,26 @@ class Importing {
     if (!client_.ok() || !place_) return client_.status();
     absl::Status asked = client_->RulesOf("").status();
     const bool lacks_region = !session_.region.empty() && absl::IsInvalidArgument(asked);
-    return lacks_region ? asked : absl::OkStatus();  // The rows report any other failure.
+    if (asked.ok()) asked = AskKeyspaceId();
+    if (lacks_region || NeedsSameKeyspace()) return asked;
+    return absl::OkStatus();  // The rows report any other failure.
+  }
+
+  absl::Status AskKeyspaceId() {
+    const absl::StatusOr<std::vector<KeyspaceInfo>> all = session_.Admin().Keyspaces();
+    if (!all.ok()) return all.status();
+    const auto found = std::ranges::find(*all, session_.keyspace, &KeyspaceInfo::name);
+    if (found != all->end()) keyspace_id_ = found->id;
+    return absl::OkStatus();
+  }
+
+  bool NeedsSameKeyspace() const { return before_.done > 0 && before_.keyspace_id != 0; }
+
+  absl::Status CheckKeyspace() const {
+    if (!NeedsSameKeyspace() || keyspace_id_ == before_.keyspace_id) return absl::OkStatus();
+    return absl::FailedPreconditionError("keyspace " + session_.keyspace +
+                                         " was dropped and created again since the interrupted import, so it "
+                                         "lacks the earlier rows; import the whole file, without --resume");
   }
 
   absl::Status OpenRejects() {
@@ -177,7 +203,9 @@ class Importing {
     return {.done = before_.done + settled.rows,
             .begun = std::max(begun_, before_.begun),
             .rejects_bytes = settled.rejects_bytes,
-            .region = client_->Region()};
+            .region = client_->Region(),
+            .unsaved_failures = before_.unsaved_failures + settled.unsaved_failures,
+            .keyspace_id = keyspace_id_};
   }
 
   Session& session_;
@@ -187,6 +215,7 @@ class Importing {
   absl::StatusOr<Client> client_;
   std::optional<ImportPlace> place_;  // nothing: it cannot go on
   ImportPlace::Rows before_;
+  uint32_t keyspace_id_ = 0;  // 0: unknown
   std::unique_ptr<OutputFile> rejects_;
   ImportRemarks remarks_;
   bool rejects_kept_ = true;  // all of them; else the place stays that of the last ones that were

@@ -42,7 +42,9 @@ absl::StatusOr<std::optional<ImportPlace::Rows>> ImportPlace::Load() const {
     return Rows{.done = json.at("done"),
                 .begun = json.at("begun"),
                 .rejects_bytes = json.at("rejects_bytes"),
-                .region = json.value("region", "")};
+                .region = json.value("region", ""),
+                .unsaved_failures = json.value("unsaved_failures", uint64_t{0}),
+                .keyspace_id = json.value("keyspace_id", uint32_t{0})};
   } catch (const nlohmann::json::exception&) {
     return absl::FailedPreconditionError(path_ + " is not a valid checkpoint" + wrong);
   }
@@ -52,6 +54,8 @@ bool ImportPlace::Save(const Rows& rows) const {
   nlohmann::json json = {
       {"of", state_}, {"done", rows.done}, {"begun", rows.begun}, {"rejects_bytes", rows.rejects_bytes}};
   if (!rows.region.empty()) json["region"] = rows.region;
+  if (rows.unsaved_failures > 0) json["unsaved_failures"] = rows.unsaved_failures;
+  if (rows.keyspace_id != 0) json["keyspace_id"] = rows.keyspace_id;
   return WriteWhole(path_, json.dump() + "\n").ok();
 }
 

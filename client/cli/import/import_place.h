@@ -12,10 +12,12 @@ namespace gyre::cli {
 class ImportPlace {
  public:
   struct Rows {
-    uint64_t done = 0;           // the first so many rows were answered
-    uint64_t begun = 0;          // of these the cluster may have got some; none behind them
-    uint64_t rejects_bytes = 0;  // of the file of rejected rows, when `done` were
-    std::string region = {};     // Client::Region of the import
+    uint64_t done = 0;              // the first so many rows were answered
+    uint64_t begun = 0;             // of these the cluster may have got some; none behind them
+    uint64_t rejects_bytes = 0;     // of the file of rejected rows, when `done` were
+    std::string region = {};        // Client::Region of the import
+    uint64_t unsaved_failures = 0;  // rows among `done` that failed, and are in no file of rejected rows
+    uint32_t keyspace_id = 0;       // 0: unknown, as in a checkpoint of 0.5
   };
 
   // `path` is read; `how` says with which options and where to, which must be the same when it goes on.

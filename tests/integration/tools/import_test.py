@@ -126,6 +126,33 @@ class Import(Bulk):
         self.assertFalse(os.path.exists(place))
         self.assert_exit(2, self.cluster.cli("import", "-", "--resume", stdin=b""), "needs a file")
 
+    def interrupted(self, keyspace):
+        """Imports an invalid row, a row that misses its quorum, and another invalid row. Returns the command that resumes."""
+        self.cluster.create_keyspace(keyspace, n=3, w=ALL, strict=True)
+        command = ("-k", keyspace, "import", self.path(keyspace + ".csv", b"key,value\n,1\ngood,2\n,3\n"), "--resume")
+        self.nodes[2].kill()
+        for _ in range(2):
+            self.assert_exit((5, 6), self.cluster.cli("--timeout", "1s", *command), "--resume continues after row 1 ")
+        self.cluster.start()
+        return command
+
+    def test_a_resumed_import_counts_earlier_failures_once(self):
+        result = self.cluster.cli(*self.interrupted("flawed"))
+        self.assert_exit(2, result, "warning: rows that failed before the interruption are not counted here: 1. ")
+        self.assertEqual(result.stdout, b"imported 1, failed 1\n")
+
+    def test_it_does_not_resume_in_a_keyspace_that_was_created_again(self):
+        command = self.interrupted("again")
+        self.cluster.drop_keyspace("again")
+        self.cluster.create_keyspace("again", n=3)
+        self.assert_exit(1, self.cluster.cli(*command), "so it lacks the earlier rows; import the whole file, without --resume")
+        self.assertEqual(self.nodes[0].values(b"good", keyspace="again"), [])
+        with open(self.path("again.csv.gyre-import"), encoding="utf-8") as file:
+            saved = json.load(file)
+        as_in_0_5 = {name: saved[name] for name in ("of", "done", "begun", "rejects_bytes")}
+        self.path("again.csv.gyre-import", json.dumps(as_in_0_5).encode())
+        self.assertEqual(self.cluster.cli(*command).stdout, b"imported 1, failed 1\n")
+
     def test_goes_on_while_a_replica_is_down(self):
         source = self.path("down.csv", b"key,value\n" + b"".join(b"w%d,%d\n" % (i, i) for i in range(100)))
         self.cluster.kill_all()
