@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
+#include <pwd.h>
 #include <sstream>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -28,6 +29,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kFileBytesMax = 1024 * 1024;
+constexpr char kProfilesName[] = "/gyre/profiles.toml";
 constexpr char kHead[] = "# Written by gyre profile, which keeps no other comments.\n";
 
 // Thrown while the file is read.
@@ -124,12 +126,22 @@ absl::Status WriteProfiles(const fs::path& target, const Profiles& profiles) {
 }  // namespace
 
 std::string ProfilesPath() {
-  constexpr char kName[] = "/gyre/profiles.toml";
   if (const char* config = std::getenv("XDG_CONFIG_HOME"); config != nullptr && *config == '/')
-    return std::string(config) + kName;
+    return std::string(config) + kProfilesName;
   if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0')
-    return std::string(home) + "/.config" + kName;
+    return std::string(home) + "/.config" + kProfilesName;
   return "";
+}
+
+std::string IgnoredProfilesPath() {
+  if (!ProfilesPath().empty()) return "";
+  std::vector<char> buffer(size_t{16} << 10);
+  passwd account{};
+  passwd* found = nullptr;
+  if (getpwuid_r(geteuid(), &account, buffer.data(), buffer.size(), &found) != 0 || found == nullptr)
+    return "";
+  const std::string path = std::string(account.pw_dir) + "/.config" + kProfilesName;
+  return access(path.c_str(), F_OK) == 0 ? path : "";
 }
 
 absl::StatusOr<Profiles> ReadProfiles(const std::string& path) {

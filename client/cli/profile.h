@@ -44,6 +44,9 @@ struct Profiles {
 // $XDG_CONFIG_HOME/gyre/profiles.toml, else below ~/.config; "" when the environment says neither.
 std::string ProfilesPath();
 
+// The profiles file in the account's home directory, if it exists and ProfilesPath is ""; otherwise "".
+std::string IgnoredProfilesPath();
+
 // None when there is no file. INVALID_ARGUMENT says FILE:LINE:COLUMN and what is wrong there.
 absl::StatusOr<Profiles> ReadProfiles(const std::string& path);
 

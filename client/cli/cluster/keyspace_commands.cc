@@ -261,6 +261,8 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
           },
           ""));
   set->callback([&session, flags, strict] {
+    if (flags->r.empty() && flags->w.empty() && flags->ttl.empty() && strict->count() == 0)
+      session.Warn("no setting was given, so nothing changes; add --r, --w, --ttl, --strict or --sloppy");
     Told(session, session.Admin().SetKeyspace(
                       {.name = flags->name,
                        .r = ReplicasOf("--r", flags->r),

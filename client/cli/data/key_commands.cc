@@ -127,7 +127,8 @@ std::string ValueOf(const Session& session, const Flags& flags) {
   absl::StatusOr<std::string> value = ReadInput(positional == nullptr ? flags.file : "-", kValueBytesMax);
   if (!value.ok()) throw CLI::ValidationError("VALUE", std::string(value.status().message()));
   // Under cron, or after a failed command in a pipe, stdin is empty.
-  if (value->empty() && positional != nullptr) session.Warn("stdin is empty, so the value is empty");
+  const bool is_stdin = positional != nullptr || flags.file == "-";
+  if (value->empty()) session.Warn((is_stdin ? "stdin" : flags.file) + " is empty, so the value is empty");
   return *std::move(value);
 }
 

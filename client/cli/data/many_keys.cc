@@ -49,6 +49,10 @@ void SayDeleted(Session& session, uint64_t deleted, uint64_t failed = 0, uint64_
   session.Print(json);
 }
 
+void WarnOfNoMatch(const Session& session, const std::string& which) {
+  session.Warn("nothing was deleted: keyspace " + session.keyspace + " has no keys " + which);
+}
+
 // `find` visits the keys to delete, and `which` describes them. The first error ends the command.
 void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const auto& find,
                     DeleteOptions options) {
@@ -62,12 +66,16 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
     uint64_t count = 0;
     const absl::Status counted = find(*client, [&](const ScanRow&) { return ++count > 0; });
     if (!counted.ok()) return session.Fail(counted, Effect::kRead);
-    if (count == 0) return SayDeleted(session, 0);
+    if (count == 0) {
+      SayDeleted(session, 0);
+      return WarnOfNoMatch(session, which);
+    }
     if (!Agrees(absl::StrCat("Delete ", count, count == 1 ? " key" : " keys", " of keyspace \"",
                              session.keyspace, "\" ", which, "?")))
       return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
   }
   uint64_t deleted = 0;
+  bool has_match = false;
   absl::Status failure;
   BulkDelete deletes(session, *client, [&](const std::string&, const absl::StatusOr<DeleteResult>& result) {
     if (result.ok()) ++deleted;
@@ -75,6 +83,7 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
     if (!VersionFound(result.status())) failure.Update(result.status());
   });
   absl::Status status = find(*client, [&](const ScanRow& row) {
+    has_match = true;
     options.context = row.context;
     deletes.Add(row.key, options);
     return failure.ok();
@@ -83,6 +92,7 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
   status.Update(failure);
   if (!status.ok()) return session.Fail(status, Effect::kWrite);
   SayDeleted(session, deleted);
+  if (!has_match) WarnOfNoMatch(session, which);
 }
 
 }  // namespace
@@ -122,6 +132,9 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
       session, failures, keys, [&](const std::string& key) { deletes.Add(key, options); },
       [&] { deletes.Finish(); });
   SayDeleted(session, deleted, failures.count(), absent);
+  if (deleted > 0 || session.exit_code != kDone) return;
+  if (absent == 0) return session.Warn("nothing was deleted: the list of keys is empty");
+  WarnOfNoMatch(session, "with these names; check the list and -k");
 }
 
 void DeletePrefix(Session& session, const std::string& prefix, bool sure, const DeleteOptions& options) {

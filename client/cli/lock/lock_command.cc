@@ -181,7 +181,6 @@ void RunLocked(Session& session, const LockFlags& flags) {
   const std::chrono::milliseconds linger = TimeOrZero("--linger", flags.linger);
   const absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
-  session.ForgetContext(flags.key);
   absl::StatusOr<Lock> lock = TakeLock(session, *client, flags.key, options);
   if (const unsigned signals = signals_caught; signals != 0) {
     if (lock.ok()) lock->Release().IgnoreError();

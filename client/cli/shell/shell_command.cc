@@ -120,7 +120,11 @@ class Shell {
     }
     if (words->empty()) return true;
     const std::string& name = words->front();
-    if (name == "exit" || name == "quit") return false;
+    if (name == "exit" || name == "quit") {
+      if (words->size() == 1 || (words->size() == 2 && words->back() == "0")) return false;
+      session_.FailUsage(name + " cannot set an exit code; the shell exits with that of its last command");
+      return prompt_.has_value();  // A script must not run the commands after it.
+    }
     if (name == "help" && words->size() == 1) {
       session_.Print(std::string(kHelp));
       session_.exit_code = kDone;

@@ -159,6 +159,63 @@ class CommandLine(Caller):
         for line, warning in (("export", "vacant has no keys"), ("import -", "has no rows"), ("put k -", "stdin is empty")):
             self.assert_exit(0, self.cluster.cli("-k", "vacant", *line.split(), stdin=b""), warning)
 
+    def assert_warns(self, warning, *words, stdin=b""):
+        """Returns stdout."""
+        result = self.cluster.cli(*words, stdin=stdin)
+        self.assertEqual((result.code, result.stderr), (0, f"gyre: warning: {warning}\n" if warning else ""), result)
+        return result.stdout
+
+    def test_a_bulk_delete_that_deletes_nothing_gets_a_warning(self):
+        for flags, stdin, said, why in (
+                (["--from", "-"], b"", b"deleted 0\n", "the list of keys is empty"),
+                (["--from", "-"], b"bulk,v\n", b"deleted 0, not there 1\n",
+                 "keyspace default has no keys with these names; check the list and -k"),
+                (["--prefix", "bulk*", "--yes"], b"", b"deleted 0\n", 'keyspace default has no keys that begin with "bulk*"')):
+            self.assertEqual(self.assert_warns("nothing was deleted: " + why, "delete", *flags, stdin=stdin), said)
+            self.assert_warns(None, "-o", "json", "delete", *flags, stdin=stdin)
+        for flags in (["--from", "-"], ["--prefix", "bulk", "--yes"]):
+            self.gyre("put", "bulk", "v")
+            self.assert_warns(None, "delete", *flags, stdin=b"bulk\nbulk-absent\n")
+
+    def test_a_put_of_an_empty_file_gets_a_warning(self):
+        with open(os.path.join(self.directory, "empty"), "wb") as file:
+            self.assert_warns(f"{file.name} is empty, so the value is empty", "put", "blank", "--file", file.name)
+        self.assertEqual(self.nodes[0].values(b"blank"), [b""])
+
+    def test_an_import_of_only_expired_rows_gets_a_warning(self):
+        expired = b'{"key":"past","value":"v","expires_at":1700000000000}\n'
+        said = self.assert_warns("nothing was imported, because all rows have expired; check their expires_at",
+                                 "import", "-", stdin=expired)
+        self.assertEqual(said, b"imported 0, failed 0, expired 1\n")
+        self.assert_warns(None, "import", "-", stdin=expired + b'{"key":"present","value":"v"}\n')
+
+    def test_keyspace_set_without_a_setting_gets_a_warning(self):
+        self.assert_warns("no setting was given, so nothing changes; add --r, --w, --ttl, --strict or --sloppy",
+                          "keyspace", "set", "default")
+        self.assert_warns(None, "keyspace", "set", "default", "--sloppy")
+
+    def test_profiles_that_are_ignored_for_lack_of_home_get_a_warning(self):
+        # In a private mount namespace, the account's home is our directory. An empty script connects to nothing.
+        passwd = os.path.join(self.directory, "passwd")
+        with open(passwd, "w", encoding="utf-8") as file:
+            file.write(f"root:x:0:0::{self.directory}:/bin/sh\n")
+        inside = ["unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /etc/passwd && exec "$@"', passwd]
+        if run([*inside, "true"]).code != 0:
+            self.skipTest("there are no user namespaces here")
+
+        def stderr(*words, **environment):
+            result = run([*inside, GYRE, *words], environment={"PATH": os.environ["PATH"], **environment})
+            self.assert_exit(0, result)
+            return result.stderr
+
+        endpoints = self.cluster.endpoints()
+        self.assertEqual(stderr("shell"), "")
+        stderr("profile", "add", "prod", "--endpoints", endpoints, HOME=self.directory)
+        self.assertEqual(stderr("shell"), f"gyre: warning: HOME is not set, so the profiles in {self.directory}"
+                                          "/.config/gyre/profiles.toml are ignored; set HOME, or give --endpoints\n")
+        self.assertEqual([stderr("shell", HOME=self.directory), stderr("shell", GYRE_ENDPOINTS=endpoints),
+                          stderr("shell", "--endpoints", endpoints), stderr("version")], [""] * 4)
+
     def test_a_delete_that_leaves_a_value_says_so(self):
         def put(value):
             return json.loads(self.gyre("-o", "json", "put", "contested", value))["context"]

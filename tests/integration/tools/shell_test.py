@@ -76,6 +76,25 @@ class Shell(ClusterTest):
         self.assertEqual(result.code, 0, result)
         self.assertNotIn("gyre: line", result.stderr)
 
+    def test_bench_invalidates_its_contexts(self):
+        self.cluster.create_keyspace("timed", n=3, conflict="linearizable")
+        bench = "bench --op put --keys 1 --in-flight 1 --load --seconds 0.01"
+        self.assert_exit(0, self.shell("use timed", bench))
+        key, = self.cluster.cli("-k", "timed", "scan", "--keys-only").stdout.decode().split()
+        self.assert_exit(0, self.shell("use timed", f"put {key} before", bench, f"put {key} after"))
+        self.assertEqual(self.nodes[0].values(key.encode(), keyspace="timed"), [b"after"])
+        self.cluster.drop_keyspace("timed")
+
+    def test_lock_is_refused_and_so_leaves_no_stale_context(self):
+        self.assert_exit(2, self.shell("lock job -- true"), "cannot be used in gyre shell")
+
+    def test_exit_cannot_set_a_code(self):
+        result = self.shell("exit 3", "version")
+        self.assert_exit(2, result, "line 1: exit cannot set an exit code")
+        self.assertEqual(result.stdout, b"")
+        result = self.shell("exit 0", "version")
+        self.assertEqual((result.code, result.stdout, result.stderr), (0, b"", ""))
+
     def test_use_changes_the_keyspace(self):
         self.cluster.create_keyspace("carts", n=3)
         self.assert_exit(0, self.shell("use carts", "put k in-carts"))
