@@ -115,7 +115,7 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   options.progress = ShowOn(line);
   options.warn = [&](const std::string& sentence) {
     line.Clear();
-    session.Note(warnings.emplace_back(sentence));
+    session.Warn(warnings.emplace_back(sentence));
   };
   bool is_announced = false;
   options.wait.pause = [&](absl::Duration time, const absl::Status& why) {

@@ -128,6 +128,7 @@ class Restores(ClusterTest):
                 (["spoilt"], "gyre: warning: keys that differ from the backup were left unchanged: 1. To replace them, add --overwrite\n"),
                 (["spoilt", "--overwrite"], ""),
                 (["spoilt"], ""),
+                (["spoilt", "--prefix", "z"], "gyre: warning: no selected key of this generation begins with the prefix\n"),
                 (["vacant"], "gyre: warning: generation 1 has no keys to restore in the selected keyspaces; "
                              "gyre backups list --keyspaces shows what each generation has\n")):
             result = self.cluster.cli("cluster", "restore", self.repository.location, "--only", *flags)
