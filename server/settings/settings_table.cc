@@ -61,12 +61,12 @@ std::span<const Setting> Settings() {
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
-             "machine name, the same for all nodes on it; if empty, the kernel's boot id is used. If set, a "
-             "layout that needlessly puts two replicas on this machine is refused",
+             "name shared by all nodes on one machine; if empty, the boot id. Setting it makes Gyre refuse "
+             "plans that needlessly put two replicas on this machine",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
-             "number of nodes on this machine; this node assumes an equal share of the memory, disk and "
-             "cores. Above 1, layouts are refused as with node.machine",
+             "number of nodes that share this machine's memory, disk and cores equally. Above 1, plans that "
+             "needlessly put two replicas here are refused",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
             "exit after removal from the cluster, and restart as a new node; a store that still holds data "
@@ -94,14 +94,14 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster; use the same value on each. If unset, a new node asks "
-             "its seeds for their cluster first",
+             "number of nodes that form a new cluster, the same on each. If unset, a new node forms its own "
+             "unless a seed has a cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
       Plain("cluster.ignore_take_over", kSwitch, "false",
-            "keep serving after a take-over that excluded this node, to export its data or undo a mistake",
+            "serve although gyre cluster take-over declared this node dead, for example to export data",
             [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
 
       Choice("storage.durability", "disk", {"disk", "memory"},
@@ -150,8 +150,8 @@ std::span<const Setting> Settings() {
              "patterns of security.permissions; the first match applies. Further requests wait",
              [](Config& c, const Value& v) { Take(v, c.limits.shares); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
-             "disk space for hints (writes that other nodes missed); a percentage refers to the disk. Beyond "
-             "it, anti-entropy delivers those writes",
+             "disk space for hints (writes that other nodes missed), or a percentage of the disk. When full, "
+             "anti-entropy delivers the writes",
              [](Config& c, const Value& v) {
                c.limits.hint_bytes = static_cast<uint64_t>(v.number);
                c.limits.hint_share = v.share;
@@ -160,8 +160,8 @@ std::span<const Setting> Settings() {
              "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
-             "free disk space below which puts are refused; unless this is 0, a large store keeps a quarter "
-             "of its size free, up to 4GiB",
+             "free disk space below which puts fail; grows to a quarter of the store's size, but not past "
+             "4GiB; 0 = no reserve",
              [](Config& c, const Value& v) { Take(v, c.limits.disk_reserve_bytes); }),
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
              "maximum client connections, and separately peer connections; more are closed immediately",

@@ -224,10 +224,9 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
   if (nodes.empty()) return farewell;
   if (std::string warning = WarningOfCutOffRegions(nodes, layouts, statistics); !warning.empty())
     farewell.warnings.push_back(std::move(warning));
-  farewell.warnings.push_back(
-      "What only " + NodeNames(nodes) +
-      " confirmed is lost: writes that asked for a single replica, and hints kept for others. "
-      "A node that is given up can never join again, even with its disk intact.");
+  farewell.warnings.push_back("Data that is stored only on " + NodeNames(nodes) +
+                              " is lost: writes with W = 1, and hints for other nodes. "
+                              "A node that is given up can never join again, even with its disk intact.");
   const bool newcomer = std::ranges::any_of(nodes, [&](NodeId node) {
     return layouts.reads_other && layouts.other->ring.IndexOf(node) < 0 && layouts.HasMember(node);
   });
