@@ -50,7 +50,7 @@ class InABrowser(unittest.TestCase):
     def watch(self, cluster, *flags):
         self.browser.open(self.enterContext(console(cluster.nodes[0].address, *flags)))
         self.browser.sees(QUIET)
-        self.assertEqual(self.browser.find(".trouble"), [])
+        self.assertEqual([card.text for card in self.browser.find(".trouble")], [])
 
     def names(self, *words):
         begun = time.monotonic()
