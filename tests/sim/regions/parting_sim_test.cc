@@ -1,4 +1,4 @@
-// A store that refills loses a range to a replica that dies.
+// A store that refills is checked by the replicas that leave its range, before the old layout retires.
 #include <gtest/gtest.h>
 
 #include "server/core/layout/replica_set.h"
@@ -89,6 +89,49 @@ TEST_F(PartingSim, TheWaitEndsWhenTheNewReplicaReturns) {
   cluster.Start(a);
   ASSERT_TRUE(Retires());
   EXPECT_EQ(scene.Get(c), "nothing");
+  EXPECT_EQ(scene.Holders(), std::set<size_t>());
+}
+
+// C replaces B, so `cart` moves from A and B to A and C. A starts from a copy of its disk that holds `milk`,
+// and C loses its disk. Only B then knows of the delete.
+TEST(KeptRangeSim, TheOnlyReplicaThatStaysIsCheckedByTheOneThatLeaves) {
+  RegionScene scene{"east=3", {Carts("east=2")}};
+  CalmCluster& cluster = scene.cluster;
+  const View& view = *cluster.core(0).layouts().view;
+  const ReplicaSet replicas = ReplicaSet::Of(view, *view.Keyspace("carts"), TokenOf("cart"));
+  const size_t a = replicas[0].value - 1;
+  const size_t b = replicas[1].value - 1;
+  const size_t c = cluster.AddNode("east");
+  ASSERT_EQ(scene.Put(a, "milk"), absl::OkStatus());
+  cluster.Run(Seconds(1));
+  const SimNode::Copy older = cluster.node(a).CopyDisk();
+  ASSERT_EQ(scene.Delete(a), absl::OkStatus());
+  cluster.Run(Seconds(60));
+  ASSERT_EQ(scene.Holders(), std::set<size_t>());
+
+  cluster.node(c).Push(ControlMoves{.paused = true});
+  MemberChanges changes;
+  changes.replace.push_back({replicas[1], {.node = cluster.node(c).id(), .region = "east"}});
+  ASSERT_EQ(scene.Apply(changes), absl::OkStatus());
+  cluster.Run(Seconds(5));
+  ASSERT_TRUE(cluster.core(b).layouts().reads_other);
+  cluster.Kill(a);
+  cluster.Kill(c);
+  cluster.node(a).PutBack(older);
+  cluster.node(a).FillAnew();
+  cluster.node(c).LoseDisk();
+  cluster.loses = [&](size_t from, size_t to, const Message& message) {  // Their anti-entropy takes a while.
+    return std::minmax(from, to) == std::minmax(a, b) &&
+           std::holds_alternative<peer::CompareSums>(message.body);
+  };
+  cluster.Start(a);
+  cluster.Start(c);
+  cluster.Run(Seconds(15));
+  cluster.loses = nullptr;
+
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.core(a).layouts().moving(); }, Seconds(60)));
+  cluster.Run(Seconds(30));
+  EXPECT_EQ(scene.Get(a), "nothing");
   EXPECT_EQ(scene.Holders(), std::set<size_t>());
 }
 
