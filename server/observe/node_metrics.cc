@@ -55,8 +55,7 @@ void AddShareMetrics(Metrics& metrics, const Shares& shares) {
     });
   };
   add(Metrics::Kind::kGauge, "gyre_keyspace_call_bytes",
-      "Bytes charged for client calls in progress, by keyspace; limits.shares bounds each client's part.",
-      &Shares::Load::charged_bytes);
+      "Memory reserved for client calls in progress, by keyspace, in bytes.", &Shares::Load::charged_bytes);
   add(Metrics::Kind::kGauge, "gyre_keyspace_calls_waiting",
       "Calls waiting because of limits.shares or limits.call_bytes, by keyspace.",
       &Shares::Load::waiting_calls);
@@ -119,7 +118,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
         [&lane] { return lane.Read().abstains ? 1 : 0; });
   gauge("gyre_consensus_closed",
-        "1 while this node cannot vote on linearizable keys without gyre cluster accept-loss.",
+        "1 while lost stores keep linearizable keys unavailable here, until an operator accepts the loss.",
         [&lane] { return lane.Read().closed ? 1 : 0; });
   total("gyre_consensus_reads_total", "Read-only Paxos rounds on linearizable keys.",
         [&lane] { return lane.Read().consensus.reads; });
@@ -207,7 +206,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_moves_paused", "1 while an operator has paused rebalancing to this node.",
         [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
-  gauge("gyre_take_over_ignored", "1 while this node serves although the cluster was taken over without it.",
+  gauge("gyre_take_over_ignored", "1 while this node serves although a take-over declared it dead.",
         [&state = parts.state] { return state.standing().superseded ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
@@ -222,12 +221,13 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "with an expiry fail.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
-        "How far wrong clocks have left the stable cut in the future. No lock expires meanwhile.",
+        "How far the stable cut is ahead of the present, after clocks were wrong. No lock expires meanwhile.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
-  gauge("gyre_timestamps_ahead_seconds",
-        "How far a wrong clock has left timestamps in the future; 0 below a minute. Meanwhile each "
-        "last-write-wins put reads its key first.",
-        [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
+  gauge(
+      "gyre_timestamps_ahead_seconds",
+      "How far timestamps are ahead of the present after a wrong clock; 0 if under a minute. Meanwhile each "
+      "last-write-wins put reads its key first.",
+      [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
         "Records accepted with a timestamp over limits.clock_drift_ms ahead of this node's clock.",
         [&lane] { return lane.Read().records_from_the_future; });
@@ -265,7 +265,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_store_bytes", "Bytes of SST files, blob files and memtables.",
         [&engine] { return engine.EstimateSize().bytes; });
   gauge("gyre_disk_occupied_bytes",
-        "Bytes of the data directory: the store with its logs, and stores that were set aside.",
+        "Bytes of the data directory: the store with its logs, and damaged stores kept after a rebuild.",
         [&occupied = parts.occupied] { return occupied.bytes(); });
   AddReadMetrics(metrics, parts);
   AddRegionMetrics(metrics, parts);
@@ -315,10 +315,10 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         });
   gauge("gyre_layout_changes_blocked", "1 while there is no quorum to change members or keyspaces.",
         [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
-  gauge("gyre_stop_claimed", "1 while this node's stop is claimed, so that other stops count it as down.",
+  gauge("gyre_stop_claimed", "1 while this node is reserved for a restart.",
         [&state] { return state.standing().stop_claimed ? 1 : 0; });
   metrics.AddCallback(Metrics::Kind::kCounter, "gyre_stop_claims_expired_total",
-                      "Claims to stop this node that ran out before it stopped.",
+                      "Reservations for restarting this node that expired unused.",
                       [&state] { return static_cast<double>(state.standing().stop_claims_expired); });
   gauge("gyre_replicas_share_machine",
         "1 while two replicas of a key run on one machine, although there are enough machines.", [&state] {
@@ -341,7 +341,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         return samples;
       });
   total("gyre_lane_borrowed_seconds_total",
-        "Elapsed time of the event loop's turns that gRPC's threads and the commit thread took.",
+        "Time that gRPC's threads and the commit thread spent on the event loop's work.",
         [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });

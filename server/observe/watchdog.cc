@@ -77,7 +77,7 @@ void Watchdog::AddMetrics(Metrics& metrics) const {
     const Metrics::Labels labels = {{"thread", std::string(kWatchedThreads[i])}};
     metrics.AddCallback(
         Metrics::Kind::kGauge, "gyre_thread_stalled_seconds",
-        "Time since a thread last made progress; 0 up to two seconds.",
+        "Time since a thread last made progress; 0 if under two seconds.",
         [this, i] { return std::chrono::duration<double>(stalls()[i].time).count(); }, labels);
     metrics.AddCallback(
         Metrics::Kind::kGauge, "gyre_thread_hangs",
