@@ -69,7 +69,7 @@ DRILLS = {
         (RECOVERY, "Recover from losing a majority"), ADD, ADD, *[(RECOVERY, "Recover from losing a majority")] * 2,
         "gyre cluster backup backups-after"],
     "lost_cluster": [
-        UP, FILL, "echo correct horse >passphrase.txt && gyre cluster backup backups --passphrase-file passphrase.txt",
+        UP, FILL, "echo correct horse >passphrase.txt && gyre cluster backup vault --passphrase-file passphrase.txt",
         "deploy/local down && rm -r .local", UP, *[(RECOVERY, "Restore a lost cluster")] * 2],
     "add_and_remove_a_region": [
         UP, FILL, (REGIONS, "Add a region"), *[ADD + " --region west"] * 3, (REGIONS, "Add a region"),
