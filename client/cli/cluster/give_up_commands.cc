@@ -67,9 +67,13 @@ std::vector<std::string> WithAddresses(const ClusterInfo& info, std::vector<std:
 }
 
 void PrintPreview(const Session& session, const ClusterInfo& info, const GiveUpResult& preview) {
-  session.PrintSentences("to be kept, as the only voters", WithAddresses(info, preview.kept));
-  session.PrintSentences("to be given up for good", WithAddresses(info, preview.given_up));
-  session.PrintSentences("may be lost", preview.loss);
+  session.PrintSentences(
+      session.terminal ? "These nodes will continue as the cluster:" : "to be kept, as the only voters",
+      WithAddresses(info, preview.kept));
+  session.PrintSentences(
+      session.terminal ? "These nodes will be declared permanently dead:" : "to be given up for good",
+      WithAddresses(info, preview.given_up));
+  session.PrintSentences(session.terminal ? "Data that may be lost:" : "may be lost", preview.loss);
   if (preview.loss.empty()) {
     session.Say(session.terminal
                     ? "No acknowledged write is lost, unless it used a lower W than its keyspace has now."

@@ -16,7 +16,7 @@ class GiveUp(unittest.TestCase):
         """Runs the command on a terminal, and answers its question. Returns what it then shows, and its exit code."""
         terminal = Terminal([GYRE, "--endpoints", cluster.endpoints(living(cluster)), *arguments], ENVIRONMENT)
         self.addCleanup(terminal.close)
-        terminal.until("to be given up for good")
+        terminal.until("These nodes will be declared permanently dead:")
         terminal.until("[y/N]")
         terminal.type(word + "\n")
         return terminal.read()
