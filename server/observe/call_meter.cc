@@ -67,12 +67,12 @@ Counter& CallMeter::Requests(Operation operation, absl::StatusCode code,
   const size_t asked = quorum ? static_cast<size_t>(*quorum) : kQuorums - 1;
   Counter*& counter = requests_[static_cast<size_t>(operation)][static_cast<size_t>(code)][asked];
   if (counter == nullptr) {
-    counter = &metrics_.AddCounter(
-        "gyre_requests_total",
-        "Calls answered, by operation, status code and requested quorum (default: the keyspace's).",
-        {{"operation", kOperationNames[static_cast<size_t>(operation)]},
-         {"code", absl::StatusCodeToString(code)},
-         {"quorum", kQuorumNames[asked]}});
+    counter = &metrics_.AddCounter("gyre_requests_total",
+                                   "Calls answered, by operation, status code and requested quorum. The "
+                                   "quorum is \"default\" if the call names none.",
+                                   {{"operation", kOperationNames[static_cast<size_t>(operation)]},
+                                    {"code", absl::StatusCodeToString(code)},
+                                    {"quorum", kQuorumNames[asked]}});
   }
   return *counter;
 }

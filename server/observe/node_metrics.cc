@@ -109,16 +109,19 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "Time since this node started, if it has reached none of the other members since; otherwise 0.",
         [&links = parts.links] { return links.IsolatedSinceStart().value / Seconds(1).value; });
   gauge("gyre_membership_unconfirmed",
-        "1 while this node refuses calls until it knows that it belongs to a cluster.", [&lane] {
+        "1 from startup until this node has confirmed that it belongs to a cluster. Meanwhile it refuses "
+        "calls.",
+        [&lane] {
           const NodeNumbers numbers = lane.Read();
           return numbers.steps.epoch == 0 || !numbers.confirmed ? 1 : 0;
         });
-  gauge("gyre_filling", "1 while this node refills (bootstraps) its store from other replicas.",
+  gauge("gyre_filling", "1 while this node refills its store from other replicas.",
         [&lane] { return lane.Read().filling ? 1 : 0; });
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
         [&lane] { return lane.Read().abstains ? 1 : 0; });
   gauge("gyre_consensus_closed",
-        "1 while lost stores keep linearizable keys unavailable here, until an operator accepts the loss.",
+        "1 while linearizable keys are unavailable because too many replicas lost their data. An operator "
+        "must accept the loss.",
         [&lane] { return lane.Read().closed ? 1 : 0; });
   total("gyre_consensus_reads_total", "Read-only Paxos rounds on linearizable keys.",
         [&lane] { return lane.Read().consensus.reads; });
@@ -127,10 +130,10 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_consensus_failed_total",
         "Paxos rounds on linearizable keys that were preempted, timed out or lacked a majority.",
         [&lane] { return lane.Read().consensus.failed; });
-  gauge("gyre_stable_cut_seconds",
-        "Garbage-collection watermark: Unix time up to which deleted or overwritten values cannot reappear; "
-        "0 if unknown.",
-        [&lane] { return lane.Read().stable_cut_ms / 1000; });
+  gauge(
+      "gyre_stable_cut_seconds",
+      "Garbage-collection watermark: Unix time up to which every replica has seen every write; 0 if unknown.",
+      [&lane] { return lane.Read().stable_cut_ms / 1000; });
   gauge("gyre_stable_cut_blockers",
         "Members that tombstone garbage collection is waiting for; brief waits are normal.",
         [&lane] { return lane.Read().cut_blockers->size(); });
@@ -193,8 +196,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_refill_received_bytes_total", "Bytes received in bulk to refill a lost store.",
         [&lane] { return lane.Read().refill_bytes_received; });
   gauge("gyre_headroom_bytes_per_second",
-        "Rate limit for rebalances, refills, hint delivery and backups, adapted to client load; a row counts "
-        "as at least 1 KiB.",
+        "Rate limit for rebalances, refills, hint delivery and backups, adapted to client load. Rows smaller "
+        "than 1 KiB count as 1 KiB.",
         [&lane] { return lane.Read().headroom_bytes_per_second; });
   gauge("gyre_move_ranges_left", "Token ranges left to fetch in a rebalance.", [&lane] {
     return std::ranges::count_if(*lane.Read().moves, [](const MoveStats& m) {
@@ -217,17 +220,16 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "writes.",
         [&lane] { return lane.Read().clock_is_off ? 1 : 0; });
   gauge("gyre_clock_is_unverified",
-        "1 until a majority of the members has confirmed this node's time. Meanwhile its linearizable calls "
-        "with an expiry fail.",
+        "1 until a majority of the members has confirmed this node's time. Meanwhile it refuses linearizable "
+        "calls that involve a TTL.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
         "How far the stable cut is ahead of the present, after clocks were wrong. No lock expires meanwhile.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
-  gauge(
-      "gyre_timestamps_ahead_seconds",
-      "How far timestamps are ahead of the present after a wrong clock; 0 if under a minute. Meanwhile each "
-      "last-write-wins put reads its key first.",
-      [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
+  gauge("gyre_timestamps_ahead_seconds",
+        "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. While "
+        "above 0, each last-write-wins put reads its key first.",
+        [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
         "Records accepted with a timestamp over limits.clock_drift_ms ahead of this node's clock.",
         [&lane] { return lane.Read().records_from_the_future; });
@@ -256,7 +258,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_disk_delete_reserve_bytes", "Free disk space below which deletes are refused, too.",
         [&disk] { return disk.budget().deletes; });
   gauge("gyre_store_garbage_bytes",
-        "Estimated bytes that compactions can free; includes overwritten values only while the disk is low.",
+        "Estimated bytes that compactions can free. Overwritten values are left out of the estimate unless "
+        "disk space is low.",
         [&engine] { return engine.EstimateSize().garbage_bytes; });
   gauge("gyre_store_snapshots", "Snapshots that running backups hold; they keep deleted values on disk.",
         [&engine] { return engine.EstimateSize().snapshots; });
@@ -290,7 +293,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&scrubber] { return scrubber.completed_ms() / 1000; });
   gauge("gyre_scrub_overdue_seconds", "How long a scrub (full store check) has been overdue.",
         [&scrubber] { return scrubber.overdue_ms() / 1000; });
-  total("gyre_scrub_bytes_total", "Bytes read by scrubs; a row counts as at least 1 KiB.",
+  total("gyre_scrub_bytes_total", "Bytes read by scrubs. Rows smaller than 1 KiB count as 1 KiB.",
         [&scrubber] { return scrubber.cost(); });
   gauge("gyre_last_backup_timestamp_seconds", "Unix time of the cluster's last complete backup, or 0.",
         [outlook = parts.outlook] { return LastBackupMs(outlook()) / 1000; });
@@ -315,7 +318,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         });
   gauge("gyre_layout_changes_blocked", "1 while there is no quorum to change members or keyspaces.",
         [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
-  gauge("gyre_stop_claimed", "1 while this node is reserved for a restart.",
+  gauge("gyre_stop_claimed",
+        "1 while an operator or script has reserved this node for a restart, with claim-stop.",
         [&state] { return state.standing().stop_claimed ? 1 : 0; });
   metrics.AddCallback(Metrics::Kind::kCounter, "gyre_stop_claims_expired_total",
                       "Reservations for restarting this node that expired unused.",

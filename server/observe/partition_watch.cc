@@ -28,9 +28,9 @@ PartitionWatch::PartitionWatch(Metrics& metrics, bool names_in_metrics) {
       return most;
     });
   };
-  add("gyre_partition_rows", "Rows of the fullest large partitions, tombstones included.",
+  add("gyre_partition_rows", "Rows in each of this node's largest partitions, tombstones included.",
       &v1::PartitionStats::rows);
-  add("gyre_partition_bytes", "Bytes of the fullest large partitions.", &v1::PartitionStats::bytes);
+  add("gyre_partition_bytes", "Bytes in each of this node's largest partitions.", &v1::PartitionStats::bytes);
   add("gyre_partition_fullness",
       "A large partition's size as a fraction of its limit; at 1 it refuses new keys.",
       &v1::PartitionStats::fullness);

@@ -94,14 +94,15 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If unset, a new node forms its own "
-             "unless a seed has a cluster",
+             "number of nodes that form a new cluster, the same on each. If unset, a new node looks for a "
+             "cluster at its seeds, and otherwise forms one alone",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
       Plain("cluster.ignore_take_over", kSwitch, "false",
-            "serve although gyre cluster take-over declared this node dead, for example to export data",
+            "keep serving after the other nodes have excluded this one in a take-over, so that you can "
+            "export its data",
             [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
 
       Choice("storage.durability", "disk", {"disk", "memory"},
@@ -136,7 +137,7 @@ std::span<const Setting> Settings() {
              "number of live keys at which a partition refuses new keys",
              [](Config& c, const Value& v) { Take(v, c.limits.partition_rows); }),
       Within("limits.partition_bytes", kBytes, "16GiB", kMiB, 16 * kGiB,
-             "size of keys and records at which a partition refuses new keys",
+             "total size at which a partition refuses new keys",
              [](Config& c, const Value& v) { Take(v, c.limits.partition_bytes); }),
       Within("limits.requests_in_flight", kNumber, "16384", 1, 1'000'000,
              "maximum concurrent requests; more are refused with RESOURCE_EXHAUSTED",
@@ -150,8 +151,8 @@ std::span<const Setting> Settings() {
              "patterns of security.permissions; the first match applies. Further requests wait",
              [](Config& c, const Value& v) { Take(v, c.limits.shares); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
-             "disk space for hints (writes that other nodes missed), or a percentage of the disk. When full, "
-             "anti-entropy delivers the writes",
+             "disk space for hints (writes that other nodes missed), or a percentage of the disk. Writes "
+             "that do not fit are left to anti-entropy",
              [](Config& c, const Value& v) {
                c.limits.hint_bytes = static_cast<uint64_t>(v.number);
                c.limits.hint_share = v.share;
@@ -160,8 +161,8 @@ std::span<const Setting> Settings() {
              "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
-             "free disk space below which puts fail; grows to a quarter of the store's size, but not past "
-             "4GiB; 0 = no reserve",
+             "minimum disk space that puts must leave free. The node reserves a quarter of its store's size "
+             "(up to 4GiB) if that is more; 0 = no reserve",
              [](Config& c, const Value& v) { Take(v, c.limits.disk_reserve_bytes); }),
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
              "maximum client connections, and separately peer connections; more are closed immediately",

@@ -158,10 +158,11 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       ->type_name("NODE")
       ->transform(NodeName());
   command.add_flag("--skip-down", options.skip_down,
-                   "Skip nodes that stay down, if no acknowledged write can be missed. If a whole region is "
-                   "down, back up the rest, and exit with 1");
+                   "Skip nodes that stay down, provided that the others hold every acknowledged write. If a "
+                   "whole region is down, back up the rest, and exit with 1");
   AddDuration(command, "--wait", flags->wait_ms,
-              "How long to wait for a node that is down (default: --timeout at the start, then 5m)");
+              "How long to wait for a node that is down (default 5m, or --timeout if it is already down when "
+              "the backup starts)");
   command.add_flag("--verify", options.verify,
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(
@@ -172,7 +173,7 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
           "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
       ->excludes(hold);
   command.add_flag("--adopt", options.adopt,
-                   "Take over the repository of a cluster that this one replaces; use it once");
+                   "Make this cluster the repository's owner; needed once after replacing a cluster");
   AddRetention(command, options.retention);
   command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
   Explain(command,

@@ -26,7 +26,8 @@ void AddRetention(CLI::App& command, backup::RetentionChange& change) {
   constexpr int kCountMax = 1'000'000;
   command
       .add_option("--keep", change.count,
-                  "Keep this many recent generations (default: the repository's setting, initially 7)")
+                  "Keep this many recent backups, called generations (default: the repository's setting, "
+                  "initially 7)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, kCountMax));
   const auto take_age = [&change](const std::string& text) {

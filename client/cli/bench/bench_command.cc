@@ -414,7 +414,9 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty())
       ->excludes("--workload");
   bench->add_flag("--histogram", flags->histogram, "Also print a latency histogram");
-  bench->add_option("--keys", flags->keys, "The number of keys (default 100000; 1000 in the trial)")
+  bench
+      ->add_option("--keys", flags->keys,
+                   "The number of keys (default 100000, or 1000 if you choose no workload)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 999999999));
   bench
@@ -431,7 +433,9 @@ void AddBenchCommand(CLI::App& app, Session& session) {
   bench->add_option("--seed", flags->seed, "The seed for choosing keys (default: random, shown by -o json)")
       ->type_name("NUMBER")
       ->transform(WholeNumber(0, UINT32_MAX));
-  bench->add_option("--seconds", flags->seconds, "How long to measure (default 10; 3 in the trial)")
+  bench
+      ->add_option("--seconds", flags->seconds,
+                   "How long to measure (default 10, or 3 if you choose no workload)")
       ->type_name("NUMBER")
       ->transform(Decimal(.001, 86400));
   bench

@@ -353,7 +353,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   add("--quorums", flags->quorums, "NAME:KIND", "Make a keyspace's quorums local to each region, or global");
   add("--home", flags->home, "NAME:REGION", "Set a keyspace's home region");
   plan->add_option("--name-region", flags->name_region,
-                   "Rename the region of members that have no node.region")
+                   "Name the region of the members that joined without setting node.region")
       ->type_name("REGION")
       ->check(NotEmpty());
   plan->add_option("--out", flags->out, "Save the plan for gyre cluster apply")

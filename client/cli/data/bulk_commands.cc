@@ -193,7 +193,9 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   RangeOptions& options = flags->options;
   CLI::App* range = app.add_subcommand("range", "List the keys of one partition in order");
   range->add_option("PREFIX", options.prefix, "The partition, or a longer prefix")->check(NotEmpty());
-  range->add_option("--from", options.from, "The lowest key to list; without PREFIX it selects the partition")
+  range
+      ->add_option("--from", options.from,
+                   "The lowest key to list. Without PREFIX, this key's partition is listed")
       ->type_name("KEY")
       ->check(NotEmpty());
   range->add_option("--after", flags->after, "Continue after this key, the last of the previous page")
@@ -210,8 +212,10 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   CLI::Option* count = range->add_flag("--count", flags->count, "Print only the number of keys");
   CLI::Option* latest =
       range->add_flag("--latest", flags->latest, "Print only the latest of a key's siblings");
-  CLI::Option* sum = range->add_flag("--sum", flags->sum, "Print only the sum of the keys' latest values")
-                         ->excludes(keys, count);
+  CLI::Option* sum =
+      range
+          ->add_flag("--sum", flags->sum, "Print only the sum of the values, using each key's latest sibling")
+          ->excludes(keys, count);
   CLI::Option* erase = range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")
                            ->excludes(keys, count, latest, sum);
   range->add_flag("--yes", flags->sure, "Do not ask for confirmation")->needs(erase);

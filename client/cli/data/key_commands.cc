@@ -75,7 +75,9 @@ void AddReplicas(CLI::App& command, Flags& flags, const std::string& name) {
 }
 
 CLI::Option* AddIfVersion(CLI::App& command, Flags& flags) {
-  return command.add_option("--if-version", flags.if_version, "Exit with 4 unless the key has this version")
+  return command
+      .add_option("--if-version", flags.if_version,
+                  "Exit with 4 unless the key has this version (linearizable keyspaces only)")
       ->type_name("VERSION")
       ->transform(WholeNumber(0, INT64_MAX))
       ->excludes("--context");
@@ -381,7 +383,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     put->add_flag("--keep-expiry", flags->keep_expiry,
                   "Keep the current expiry; --ttl then applies only to a new key");
     CLI::Option* const if_version = AddIfVersion(*put, *flags);
-    put->add_flag("--if-absent", flags->if_absent, "Exit with 4 if the key exists")
+    put->add_flag("--if-absent", flags->if_absent,
+                  "Exit with 4 if the key exists (linearizable keyspaces only)")
         ->excludes("--context")
         ->excludes(if_version);
     Explain(

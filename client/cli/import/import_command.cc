@@ -277,8 +277,8 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   command
       ->add_option("--value-field", flags->form.value,
-                   "The field that holds the value; * stores all but the key as JSON (default \"value\", or "
-                   "* if you name the key)")
+                   "The field that holds the value, or * for all non-key fields as JSON. The default is "
+                   "\"value\", but * with --key-field or --key-template")
       ->type_name("FIELD")
       ->check(NotEmpty());
   command->add_option("--base64", flags->form.base64, "Decode this field from base64; may be repeated")

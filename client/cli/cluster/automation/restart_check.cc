@@ -142,11 +142,12 @@ std::string RestartVerdict::who() const {
 void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
   CLI::Option* const nodes =
       command.add_option("NODE", asked.nodes, "The nodes that would stop together")->transform(NodeName());
-  command.add_option("--zone", asked.zone, "Check all members of this zone together")
+  command.add_option("--zone", asked.zone, "Select all members of this zone for the restart")
       ->type_name("ZONE")
       ->excludes(nodes);
-  command.add_flag("--wait", asked.wait, "Wait until stopping is safe; fail if waiting cannot help");
-  command.add_option("--except", asked.except, "Allow requests to this keyspace to fail")
+  command.add_flag("--wait", asked.wait,
+                   "Wait until the nodes can restart safely; fail if waiting cannot help");
+  command.add_option("--except", asked.except, "Allow the restart even if this keyspace loses its quorum")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }

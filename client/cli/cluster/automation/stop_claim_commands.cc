@@ -200,7 +200,7 @@ void AddStopClaimCommands(CLI::App& cluster, Session& session) {
   claim->add_option("--for", flags->lasts, "How long the reservation lasts, up to 1h (default 60s)")
       ->type_name("DURATION");
   AddHolderOption(*claim, flags->holder,
-                  "Your name in the status; reuse it to renew a reservation (default: random)");
+                  "The reservation's owner; give the same name again to renew it (default: random)");
   Explain(*claim,
           std::string(
               "This command runs the same check as can-restart, and then reserves the nodes, so that later "
