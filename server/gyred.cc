@@ -309,7 +309,7 @@ absl::Status RunningNode::Serve() {
       [this] { return last_reload_failed_ ? 0.0 : 1.0; });
   metrics_.AddCallback(
       Metrics::Kind::kGauge, "gyre_seeds_in_other_clusters",
-      "Seeds that have answered within the last minute that they belong to another cluster.",
+      "Seeds that belong to another cluster, according to their replies in the last minute.",
       [this] { return static_cast<double>(teller_.CountInOtherClusters(config_.cluster.seeds)); });
   metrics_.AddCallback(Metrics::Kind::kCounter, "gyre_log_lines_dropped_total",
                        "Log lines dropped because stderr was blocked.",

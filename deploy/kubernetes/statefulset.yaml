@@ -54,7 +54,7 @@ spec:
             - {name: GYRE_CLUSTER_BOOTSTRAP_EXPECT, value: "3"}
             - {name: GYRE_CLUSTER_SEEDS, value: "gyre-0.gyre-nodes:7401,gyre-1.gyre-nodes:7401,gyre-2.gyre-nodes:7401"}
             - {name: GYRE_LOG_FORMAT, value: json}
-            # Without certificates the network policy is what keeps others away; see docs/operating/kubernetes.md.
+            # Without certificates the network policy is what keeps others away; see network.yaml.
             - {name: GYRE_SECURITY_ALLOW_INSECURE, value: "true"}
           ports:
             - {name: client, containerPort: 7400}

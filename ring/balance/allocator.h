@@ -9,7 +9,7 @@
 
 namespace gyre {
 
-// So many tokens spread the load to within some 20 % of even; see the table in docs/design/placement.md.
+// So many tokens spread the load to within some 20 % of even; tests/bench/placement measures that.
 inline constexpr size_t kTokensPerWeight = 128;
 
 // The number of tokens for a member of this weight: `per_weight` for each unit, at most

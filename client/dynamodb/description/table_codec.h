@@ -1,4 +1,4 @@
-// Descriptions as the rows of the catalog. docs/design/dynamodb.md has the format.
+// Descriptions as the rows of the catalog. README.md has the format.
 //
 // Errors: UNIMPLEMENTED for the format of a later release, and DATA_LOSS for anything else.
 #pragma once

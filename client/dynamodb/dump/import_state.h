@@ -1,5 +1,4 @@
-// What a table remembers of its imports, and which import may come next. docs/design/dynamodb-imports.md has
-// the format.
+// What a table remembers of its imports, and which import may come next. README.md has the format.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// docs/design/dynamodb.md has the formats.
+// README.md has the formats.
 #include "client/dynamodb/format/row.h"
 
 #include <utility>

@@ -1,4 +1,4 @@
-// docs/design/dynamodb.md has the format.
+// README.md has the format.
 #include "client/dynamodb/format/slot.h"
 
 #include <utility>

@@ -1,4 +1,4 @@
-// An item as the value of a row. docs/design/dynamodb.md has the format.
+// An item as the value of a row. README.md has the format.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The keys of the rows that hold items and index entries. docs/design/dynamodb.md has the format.
+// The keys of the rows that hold items and index entries. README.md has the format.
 #pragma once
 
 #include <cstdint>

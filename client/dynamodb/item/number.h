@@ -1,6 +1,6 @@
 // DynamoDB's numbers: decimals of up to 38 digits, from 1e-130 to below 1e126.
 //
-// A number is always held packed, as docs/design/dynamodb.md describes. Equal numbers have equal bytes, and
+// A number is always held packed, as README.md describes. Equal numbers have equal bytes, and
 // the bytes sort as the numbers do. So 1, 1.0 and 10e-1 are one key and one member of a set, and nothing
 // needs to be unpacked to be compared.
 #pragma once

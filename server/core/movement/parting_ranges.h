@@ -6,6 +6,9 @@
 // the old layout. So while all new replicas of such a range are down, B holds back its sync until it has
 // compared.
 //
+// B also waits if it keeps a range whose other replicas all leave, because their successors may lose their
+// stores before they have checked B's rows.
+//
 // A value driven by its node. Not thread-safe.
 #pragma once
 

@@ -179,6 +179,7 @@ bool Replica::HintFits(const Turn& turn, const std::string& hint_key, const RowT
   std::string_view row_key;
   ParseHintKey(hint_key, target.value, row_key);
   const uint64_t limit = turn.IsFar(target) ? hint_bytes_max_ / 2 : hint_bytes_max_;
+  // Hints that are not synced yet count too, or a burst of them could exceed the limit.
   if (!holdings_.hints_yield() && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= limit) return true;
   ++hints_refused_;
   return false;

@@ -1,4 +1,4 @@
-// The test vectors of docs/design/dynamodb.md for locks, records, stubs, slots and streams.
+// The documented test vectors for locks, records, stubs, slots and streams.
 #include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
 
