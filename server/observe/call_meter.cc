@@ -23,7 +23,8 @@ CallMeter::CallMeter(Metrics& metrics, const ClusterState& state) : metrics_(met
              std::nullopt);  // so that it shows from the start
   }
   get_values_ = &metrics.AddHistogram(
-      "gyre_get_values", "Values per get that found its key; more than one means siblings.", kValueBounds);
+      "gyre_get_values",
+      "Number of values returned when an existing key is read; more than one means siblings.", kValueBounds);
   metrics.AddFamily(Metrics::Kind::kCounter, "gyre_keyspace_calls_total",
                     "Calls answered, by keyspace and operation.",
                     [this, &state] { return ByKeyspace(state.layouts()); });

@@ -18,8 +18,8 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   using Kind = Metrics::Kind;
   const auto from = [&](const char* place, uint64_t NodeNumbers::*reads) {
     metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
-                        "Row reads, by source. block_cache includes memtables, and rows that a filter ruled "
-                        "out; disk includes the page cache.",
+                        "Row reads, by source. The source \"block_cache\" includes memtables and Bloom "
+                        "filter rejections, and \"disk\" includes the page cache.",
                         [&lane = parts.lane, reads] { return static_cast<double>(lane.Read().*reads); },
                         {{"from", place}});
   };
@@ -204,12 +204,13 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
       return !m.refill && m.state != MoveStats::State::kDone;
     });
   });
-  gauge("gyre_move_dropping", "1 until this node has cleaned up any rows that it no longer owns.",
+  gauge("gyre_move_dropping", "1 while this node may still hold rows that a rebalance has moved away.",
         [&lane] { return lane.Read().dropping ? 1 : 0; });
   gauge("gyre_moves_paused", "1 while an operator has paused rebalancing to this node.",
         [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
-  gauge("gyre_take_over_ignored", "1 while this node serves although a take-over declared it dead.",
+  gauge("gyre_take_over_ignored",
+        "1 while the setting cluster.ignore_take_over keeps this node serving after it was declared dead.",
         [&state = parts.state] { return state.standing().superseded ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
@@ -224,7 +225,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "calls that involve a TTL.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
-        "How far the stable cut is ahead of the present, after clocks were wrong. No lock expires meanwhile.",
+        "How far the stable cut is ahead of the present, after clocks were wrong. While above 0, expiry is "
+        "suspended for linearizable keys, including locks.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
         "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. While "
@@ -236,7 +238,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
 
   CommitThread& disk = parts.disk;
   gauge("gyre_collectible_rows",
-        "Rows awaiting garbage collection of a tombstone, expiring value or superseded write.",
+        "Rows with something left for garbage collection, such as a tombstone or an expiring value.",
         [&disk] { return disk.collectible(); });
   total("gyre_commit_batches_total", "Write batches committed to the store, failures included.",
         [&disk] { return disk.batches(); });
@@ -255,7 +257,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&disk] { return disk.is_low() ? 1 : 0; });
   gauge("gyre_disk_reserve_bytes", "Free disk space below which puts are refused.",
         [&disk] { return disk.budget().puts; });
-  gauge("gyre_disk_delete_reserve_bytes", "Free disk space below which deletes are refused, too.",
+  gauge("gyre_disk_delete_reserve_bytes", "Free disk space below which deletes are refused.",
         [&disk] { return disk.budget().deletes; });
   gauge("gyre_store_garbage_bytes",
         "Estimated bytes that compactions can free. Overwritten values are left out of the estimate unless "

@@ -35,8 +35,8 @@ PartitionWatch::PartitionWatch(Metrics& metrics, bool names_in_metrics) {
       "A large partition's size as a fraction of its limit; at 1 it refuses new keys.",
       &v1::PartitionStats::fullness);
   add("gyre_partition_calls_per_second",
-      "Call rate of each partition that gets at least 1,000 calls a second and a quarter of this node's "
-      "calls.",
+      "Call rate of each hot partition: one with at least 25% of this node's calls, and at least 1,000 per "
+      "second.",
       &v1::PartitionStats::calls_per_second);
 }
 

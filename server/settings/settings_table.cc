@@ -69,8 +69,8 @@ std::span<const Setting> Settings() {
              "needlessly put two replicas here are refused",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
-            "exit after removal from the cluster, and restart as a new node; a store that still holds data "
-            "is moved aside",
+            "after removal from the cluster, exit, and use a new identity at the next start; a store that "
+            "still holds data is moved aside",
             [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
 
       Plain("listen.client", kAddress, "127.0.0.1:7400", "address for clients and operators",
@@ -94,15 +94,15 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If unset, a new node looks for a "
-             "cluster at its seeds, and otherwise forms one alone",
+             "number of nodes that form a new cluster, the same on each. If unset, a new node forms a "
+             "cluster alone when no seed belongs to one",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
       Plain("cluster.ignore_take_over", kSwitch, "false",
-            "keep serving after the other nodes have excluded this one in a take-over, so that you can "
-            "export its data",
+            "keep serving after the command \"gyre cluster take-over\" has excluded this node, so that you "
+            "can export its data",
             [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
 
       Choice("storage.durability", "disk", {"disk", "memory"},
@@ -161,8 +161,8 @@ std::span<const Setting> Settings() {
              "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
-             "minimum disk space that puts must leave free. The node reserves a quarter of its store's size "
-             "(up to 4GiB) if that is more; 0 = no reserve",
+             "minimum disk space that puts must leave free; 0 = no reserve. A large store automatically "
+             "reserves more: a quarter of its size, up to 4GiB",
              [](Config& c, const Value& v) { Take(v, c.limits.disk_reserve_bytes); }),
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
              "maximum client connections, and separately peer connections; more are closed immediately",

@@ -161,8 +161,8 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
                    "Skip nodes that stay down, provided that the others hold every acknowledged write. If a "
                    "whole region is down, back up the rest, and exit with 1");
   AddDuration(command, "--wait", flags->wait_ms,
-              "How long to wait for a node that is down (default 5m, or --timeout if it is already down when "
-              "the backup starts)");
+              "How long to wait for a node to return. By default, a running backup waits 5m, and a starting "
+              "one waits as long as --timeout");
   command.add_flag("--verify", options.verify,
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(

@@ -416,7 +416,7 @@ void AddBenchCommand(CLI::App& app, Session& session) {
   bench->add_flag("--histogram", flags->histogram, "Also print a latency histogram");
   bench
       ->add_option("--keys", flags->keys,
-                   "The number of keys (default 100000, or 1000 if you choose no workload)")
+                   "The number of keys (default 1000; 100000 with --op, --workload or --history)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 999999999));
   bench
@@ -435,7 +435,7 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       ->transform(WholeNumber(0, UINT32_MAX));
   bench
       ->add_option("--seconds", flags->seconds,
-                   "How long to measure (default 10, or 3 if you choose no workload)")
+                   "How long to measure (default 3; 10 with --op, --workload or --history)")
       ->type_name("NUMBER")
       ->transform(Decimal(.001, 86400));
   bench

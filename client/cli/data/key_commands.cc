@@ -415,11 +415,12 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     add->add_option("--ttl", flags->ttl, "Expire a new counter after this long (default: the keyspace's TTL)")
         ->type_name("DURATION")
         ->check(NotEmpty());
-    add->add_option("--lowest", flags->lowest, "Change nothing and exit with 4 if the result would be lower")
+    add->add_option("--lowest", flags->lowest,
+                    "Change nothing and exit with 4 if the result would be below NUMBER")
         ->type_name("NUMBER")
         ->transform(SignedNumber());
     add->add_option("--highest", flags->highest,
-                    "Change nothing and exit with 4 if the result would be higher")
+                    "Change nothing and exit with 4 if the result would be above NUMBER")
         ->type_name("NUMBER")
         ->transform(SignedNumber());
     Explain(*add, "Counters need a linearizable keyspace. A missing key counts as 0.",

@@ -263,7 +263,9 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->type_name("NAME,...")
       ->check(NotEmpty())
       ->excludes(no_header);
-  command->add_option("--separator", flags->separator, "One of , ; | and tab (default: detected)")
+  command
+      ->add_option("--separator", flags->separator,
+                   "The column separator: \",\", \";\", \"|\" or \"tab\" (default: detected)")
       ->type_name("SEPARATOR")
       ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
   command->add_flag("--no-quotes", flags->form.no_quotes, "Treat quotes as ordinary characters");
@@ -277,8 +279,8 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   command
       ->add_option("--value-field", flags->form.value,
-                   "The field that holds the value, or * for all non-key fields as JSON. The default is "
-                   "\"value\", but * with --key-field or --key-template")
+                   "The field that holds the value (default \"value\"). \"*\" stores all non-key fields as "
+                   "JSON, and is the default if you choose other key fields")
       ->type_name("FIELD")
       ->check(NotEmpty());
   command->add_option("--base64", flags->form.base64, "Decode this field from base64; may be repeated")

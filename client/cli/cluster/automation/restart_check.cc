@@ -147,7 +147,9 @@ void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
       ->excludes(nodes);
   command.add_flag("--wait", asked.wait,
                    "Wait until the nodes can restart safely; fail if waiting cannot help");
-  command.add_option("--except", asked.except, "Allow the restart even if this keyspace loses its quorum")
+  command
+      .add_option("--except", asked.except,
+                  "Ignore this keyspace when checking whether nodes can restart safely")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }

@@ -209,7 +209,7 @@ void AddSetMembersCommand(CLI::App& cluster, Session& session) {
       ->required()
       ->transform(NodeName());
   command->add_flag("--replace-empty", declared.replace_empty,
-                    "Declare dead and replace a member that restarted with an empty disk");
+                    "If a member restarted with an empty disk, declare its old identity dead and replace it");
   command->add_flag("--allow-fewer-copies", declared.allow_fewer_copies,
                     "Allow shrinking to fewer members than a keyspace's N");
   command->add_option("--only-region", declared.region, "Change only the members of this region")

@@ -194,7 +194,9 @@ void AddStopClaimCommands(CLI::App& cluster, Session& session) {
       "claim-stop", "Reserve nodes for a restart, so that concurrent restarts keep quorum");
   const auto flags = std::make_shared<ClaimFlags>();
   AddRestartOptions(*claim, flags->asked);
-  claim->add_flag("--self", flags->asked.self, "Reserve the node given as the only endpoint; for stop hooks")
+  claim
+      ->add_flag("--self", flags->asked.self,
+                 "For a node's shutdown script: reserve the single node named in --endpoints")
       ->excludes("NODE")
       ->excludes("--zone");
   claim->add_option("--for", flags->lasts, "How long the reservation lasts, up to 1h (default 60s)")
