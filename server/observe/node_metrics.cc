@@ -29,7 +29,7 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting", "Row reads that are queued or in progress.",
                       [&lane = parts.lane] { return static_cast<double>(lane.Read().disk_reads_waiting); });
   metrics.AddCallback(Kind::kCounter, "gyre_row_reads_refused_total",
-                      "Row reads refused after a second in the queue.",
+                      "Row reads refused because they had been queued for one second.",
                       [&disk = parts.disk] { return static_cast<double>(disk.reads_refused()); });
   metrics.AddCallback(
       Kind::kGauge, "gyre_store_cache_bytes", "Bytes in the block cache.",
@@ -106,7 +106,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_peer_waiting_bytes", "Bytes queued for sending to peers.",
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_isolated_since_start_seconds",
-        "Time since this node started, if it has reached none of the other members since; otherwise 0.",
+        "Uptime of a node that has not yet reached any other member; otherwise 0.",
         [&links = parts.links] { return links.IsolatedSinceStart().value / Seconds(1).value; });
   gauge("gyre_membership_unconfirmed",
         "1 from startup until this node has confirmed that it belongs to a cluster. Meanwhile it refuses "
@@ -156,7 +156,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lane] { return lane.Read().hints_refused; });
   gauge("gyre_watch_keyspaces", "Keyspaces whose changes are recorded for watchers.",
         [&lane] { return lane.Read().watch.lists; });
-  gauge("gyre_watch_bytes", "Memory of changes recorded for watchers; at most limits.watch_bytes.",
+  gauge("gyre_watch_bytes", "Bytes of changes buffered for watchers; at most limits.watch_bytes.",
         [&lane] { return lane.Read().watch.bytes; });
   gauge("gyre_watch_questions_waiting", "Watch long polls waiting for a change; at most 1,024.",
         [&lane] { return lane.Read().watch.waiting; });
@@ -184,7 +184,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_repair_hash_sent_bytes_total", "Bytes of Merkle and row hashes that anti-entropy sent.",
         [&lane] { return lane.Read().repair.hash_bytes; });
   gauge("gyre_repair_unequal_ranges",
-        "Token ranges not found equal in their last anti-entropy comparison, counted per peer.",
+        "Token ranges whose last anti-entropy comparison found a difference or was incomplete, counted per "
+        "peer.",
         [&lane] { return lane.Read().unequal_ranges; });
 
   total("gyre_move_keys_received_total", "Keys received in rebalances.",
@@ -225,12 +226,12 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "calls that involve a TTL.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
-        "How far the stable cut is ahead of the present, after clocks were wrong. While above 0, expiry is "
-        "suspended for linearizable keys, including locks.",
+        "How far fast clocks have pushed the stable cut into the future. Until real time catches up, "
+        "linearizable keys and locks do not expire.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
-        "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. While "
-        "above 0, each last-write-wins put reads its key first.",
+        "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. Until "
+        "real time catches up, each last-write-wins put needs an extra quorum read.",
         [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
         "Records accepted with a timestamp over limits.clock_drift_ms ahead of this node's clock.",

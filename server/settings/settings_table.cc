@@ -69,7 +69,7 @@ std::span<const Setting> Settings() {
              "needlessly put two replicas here are refused",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
-            "after removal from the cluster, exit, and use a new identity at the next start; a store that "
+            "if this node is removed from the cluster, it exits and next starts as a new node; a store that "
             "still holds data is moved aside",
             [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
 
@@ -94,8 +94,8 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If unset, a new node forms a "
-             "cluster alone when no seed belongs to one",
+             "number of nodes that form a new cluster, the same on each. If you omit it, a new node first "
+             "looks for an existing cluster at its seeds",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
@@ -158,7 +158,8 @@ std::span<const Setting> Settings() {
                c.limits.hint_share = v.share;
              }),
       Within("limits.watch_bytes", kBytes, "32MiB", 64 * kKiB, kGiB,
-             "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
+             "memory for the changed keys of watched keyspaces; if it overflows, slow watchers must scan "
+             "their keys again",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
              "minimum disk space that puts must leave free; 0 = no reserve. A large store automatically "

@@ -38,7 +38,7 @@ void AcceptLoss(Session& session, bool sure) {
 
 void AddAcceptLossCommand(CLI::App& cluster, Session& session) {
   CLI::App* command = cluster.add_subcommand(
-      "accept-loss", "Reopen linearizable keys after most of their replicas were lost");
+      "accept-loss", "Make linearizable keys available again after most of their replicas were lost");
   const auto sure = std::make_shared<bool>(false);
   command->add_flag("--yes", *sure, "Accept the loss, instead of only describing it");
   Explain(*command,

@@ -351,7 +351,8 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   add("--copies", flags->copies, "NAME:COPIES",
       "Set a keyspace's replication factor per region, as in carts:west=3");
   add("--quorums", flags->quorums, "NAME:KIND", "Make a keyspace's quorums local to each region, or global");
-  add("--home", flags->home, "NAME:REGION", "Set a keyspace's home region");
+  add("--home", flags->home, "NAME:REGION",
+      "Set the region that serves clients whose own region has no replicas");
   plan->add_option("--name-region", flags->name_region,
                    "Name the region of the members that joined without setting node.region")
       ->type_name("REGION")

@@ -280,7 +280,7 @@ void AddImportCommand(CLI::App& app, Session& session) {
   command
       ->add_option("--value-field", flags->form.value,
                    "The field that holds the value (default \"value\"). \"*\" stores all non-key fields as "
-                   "JSON, and is the default if you choose other key fields")
+                   "JSON. With --key-field or --key-template, the default becomes \"*\"")
       ->type_name("FIELD")
       ->check(NotEmpty());
   command->add_option("--base64", flags->form.base64, "Decode this field from base64; may be repeated")
