@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/base/headroom.h"
+
 namespace gyre {
 namespace {
 
