@@ -94,8 +94,8 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If you omit it, a new node first "
-             "looks for an existing cluster at its seeds",
+             "number of nodes that form a new cluster, the same on each. If you omit it, a new node forms a "
+             "cluster alone, but only if its seeds report no existing cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
