@@ -61,8 +61,8 @@ std::span<const Setting> Settings() {
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
-             "name shared by all nodes on one machine; if empty, the boot id. Setting it makes Gyre refuse "
-             "plans that needlessly put two replicas on this machine",
+             "name shared by all nodes on one machine; if empty, the boot id. Gyre warns if two replicas "
+             "needlessly share a machine. With an explicit name, it also refuses such plans",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
              "number of nodes that share this machine's memory, disk and cores equally. Above 1, plans that "
@@ -147,8 +147,8 @@ std::span<const Setting> Settings() {
              "RESOURCE_EXHAUSTED after half their timeout",
              [](Config& c, const Value& v) { Take(v, c.limits.call_bytes); }),
       Within("limits.shares", kTexts, "", 0, 4096,
-             "quotas on a client's in-flight requests per keyspace, each \"CLIENT KEYSPACE BYTES\" with the "
-             "patterns of security.permissions; the first match applies. Further requests wait",
+             "quotas on the bytes that a client has in flight in a keyspace; further requests wait. Each "
+             "entry is \"CLIENT KEYSPACE BYTES\", with * as a wildcard. The first match applies",
              [](Config& c, const Value& v) { Take(v, c.limits.shares); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
              "disk space for hints (writes that other nodes missed), or a percentage of the disk. Writes "

@@ -60,10 +60,10 @@ def include_graph():
 
 def settings_table():
     said = run([GYRED, "--help"]).stdout.decode()
-    rows = re.findall(r"^  ([a-z]+\.[a-z_]+)\n +(.*)\n +(.*)\n", said, re.MULTILINE)
+    rows = re.findall(r"^  ([a-z]+\.[a-z_]+)\n +(.*)\n +(.*); default (.*)\n", said, re.MULTILINE)
     assert len(rows) == run([GYRED, "--print-config"]).stdout.count(b" = "), said
-    return "| setting | meaning | values |\n|---|---|---|\n" + "".join(
-        f"| `{name}` | {meaning} | {values} |\n" for name, meaning, values in rows)
+    return "| setting | default | meaning | values |\n|---|---|---|---|\n" + "".join(
+        f"| `{name}` | `{default}` | {meaning} | {values} |\n" for name, meaning, values, default in rows)
 
 
 class Manual(GeneratedPages):
