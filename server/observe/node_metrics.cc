@@ -226,7 +226,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "calls that involve a TTL.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
-        "How far fast clocks have pushed the stable cut into the future. Until real time catches up, "
+        "How far the stable cut is in the future, because clocks were ahead. Until real time catches up, "
         "linearizable keys and locks do not expire.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
@@ -271,7 +271,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_store_bytes", "Bytes of SST files, blob files and memtables.",
         [&engine] { return engine.EstimateSize().bytes; });
   gauge("gyre_disk_occupied_bytes",
-        "Bytes of the data directory: the store with its logs, and damaged stores kept after a rebuild.",
+        "Bytes of the data directory: the store, its logs, and any damaged or former stores.",
         [&occupied = parts.occupied] { return occupied.bytes(); });
   AddReadMetrics(metrics, parts);
   AddRegionMetrics(metrics, parts);
@@ -348,7 +348,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         return samples;
       });
   total("gyre_lane_borrowed_seconds_total",
-        "Time that gRPC's threads and the commit thread spent on the event loop's work.",
+        "Time that other threads spent running the event loop, which they do to avoid waking its own thread.",
         [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });

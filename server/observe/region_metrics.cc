@@ -108,8 +108,8 @@ void AddRegionMetrics(Metrics& metrics, const MeasuredParts& parts) {
   // The recorder reads this twice a second, which gives RegionLag its samples between scrapes.
   gauge(
       "gyre_region_lag_seconds",
-      "Upper bound on the replication lag from this node to another region (peer_region). It also grows "
-      "while a member of this node's region is down.",
+      "Upper bound on the replication lag from this node to another region (peer_region). A local member "
+      "that is down also makes it grow, because that member may hold unsent writes.",
       [parts, lags = std::map<std::string, RegionLag>()]() mutable { return SampleRegionLags(parts, lags); });
   gauge("gyre_region_hint_bytes", "Bytes of hints held for another region (peer_region).",
         by_region(&PeerRegion::hint_bytes));

@@ -158,11 +158,11 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       ->type_name("NODE")
       ->transform(NodeName());
   command.add_flag("--skip-down", options.skip_down,
-                   "Skip nodes that stay down, provided that the others hold every acknowledged write. A "
-                   "whole region is skipped even if that misses writes, but then the exit code is 1");
+                   "Skip nodes that stay down, provided that the others hold every acknowledged write. If a "
+                   "whole region is down, make an incomplete backup and exit with 1");
   AddDuration(command, "--wait", flags->wait_ms,
-              "How long to wait for a node that is down. The default is 5m if it fails during the backup, "
-              "and otherwise the value of --timeout");
+              "How long to wait for a node that is down (default: --timeout if the node is already down, 5m "
+              "if it fails during the backup)");
   command.add_flag("--verify", options.verify,
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(

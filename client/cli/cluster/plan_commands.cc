@@ -354,7 +354,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   add("--home", flags->home, "NAME:REGION",
       "Set a keyspace's main region, which coordinates its linearizable calls");
   plan->add_option("--name-region", flags->name_region,
-                   "Name the region of the members that joined without setting node.region")
+                   "Assign this region to all members that do not have one yet")
       ->type_name("REGION")
       ->check(NotEmpty());
   plan->add_option("--out", flags->out, "Save the plan for gyre cluster apply")

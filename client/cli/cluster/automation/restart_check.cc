@@ -149,7 +149,7 @@ void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
                    "Wait until the nodes can restart safely; fail if waiting cannot help");
   command
       .add_option("--except", asked.except,
-                  "Leave this keyspace out of a restart's quorum check; its requests may then fail")
+                  "Allow a node to restart even if this keyspace loses its quorum meanwhile")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }
