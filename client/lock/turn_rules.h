@@ -28,7 +28,7 @@ struct LockSight {
   bool is_held() const { return lock && lock->version() != 0; }
 };
 
-// docs/design/locks.md has the reasons for the rules. A value, for one thread at a time.
+// docs/design/locks.md and README.md have the reasons for the rules. A value, for one thread at a time.
 class TurnRules {
  public:
   // Dead waiters leave the lock free for at most so long, plus the time of the calls that skip them.

@@ -1,4 +1,4 @@
-// Questions, gaps and resets. docs/design/watching.md has the reasons.
+// Questions, gaps and resets. docs/design/watching.md and README.md have the reasons.
 #include "client/watch/watcher.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // Removes or trims generations, and then the objects that no generation uses.
 //
 // It works on a full disk, where only the trimming has to wait. It may be killed at any moment, and may run
-// beside backups, restores and other prunes. docs/design/backups.md says why that is safe.
+// beside backups, restores and other prunes. docs/design/backups.md and README.md say why that is safe.
 #pragma once
 
 #include <set>

@@ -1,4 +1,4 @@
-// Decides what a restore does with each DynamoDB table (docs/design/restoring.md). Pure.
+// Decides what a restore does with each DynamoDB table (README.md has the rules). Pure.
 //
 // The rows of a missing table go into keyspaces that no description names yet, so no gateway touches them. A
 // live table keeps its description, and needs a backfill afterwards.

@@ -11,7 +11,8 @@
 //
 // Handoff scans each target's hints in repeated *passes* (hint_queue.h). For each hint it loads the hint and
 // this node's row, decides what to send to whom (hint_plan.h), and erases the hint once that is acknowledged.
-// Hints do not expire. Deliveries yield to client calls (base/headroom.h).
+// Hints do not expire. Deliveries yield to client calls (base/headroom.h). A pass skips unreadable hints,
+// which stay undelivered; later passes try to read them again.
 //
 // Source: DeCandia et al., "Dynamo", section 4.6.
 #pragma once

@@ -14,6 +14,8 @@ from pages import play_runbook, sections
 
 NODES = ["node-1", "node-2", "node-3"]
 SETUP = list(sections("docs/operating/three-machines.md").values())
+# This drill also works on real hosts. Run it as root on one host to cut that host off: reads and writes
+# continue. After `nft delete table inet drill`, the host catches up.
 FIREWALL = """nft -f - <<END
 table inet drill {
   chain arriving { type filter hook input priority 0; tcp dport 7400-7401 drop; }

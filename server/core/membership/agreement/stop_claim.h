@@ -6,7 +6,7 @@
 //
 // Only the claimant keeps the claim, and only in memory. So a member that has answered may restart, no two
 // clocks are compared, and nothing is stored that an older release could not read.
-// docs/design/restarts.md has the rest.
+// docs/design/restarts.md and client/cli/cluster/automation/README.md have the rest.
 #pragma once
 
 #include <absl/status/status.h>
