@@ -18,8 +18,8 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   using Kind = Metrics::Kind;
   const auto from = [&](const char* place, uint64_t NodeNumbers::*reads) {
     metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
-                        "Row reads, by source. The source \"block_cache\" includes memtables and Bloom "
-                        "filter rejections, and \"disk\" includes the page cache.",
+                        "Row reads, by source. A read that a memtable or Bloom filter answers counts as "
+                        "\"block_cache\". One that the page cache answers counts as \"disk\".",
                         [&lane = parts.lane, reads] { return static_cast<double>(lane.Read().*reads); },
                         {{"from", place}});
   };
@@ -211,7 +211,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
   gauge("gyre_take_over_ignored",
-        "1 while the setting cluster.ignore_take_over keeps this node serving after it was declared dead.",
+        "1 if the command \"gyre cluster take-over\" has declared this node dead, but the setting "
+        "cluster.ignore_take_over keeps it serving.",
         [&state = parts.state] { return state.standing().superseded ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
@@ -222,12 +223,12 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "writes.",
         [&lane] { return lane.Read().clock_is_off ? 1 : 0; });
   gauge("gyre_clock_is_unverified",
-        "1 until a majority of the members has confirmed this node's time. Meanwhile it refuses linearizable "
-        "calls that involve a TTL.",
+        "1 from startup until a majority of the members has confirmed this node's time. Meanwhile it refuses "
+        "linearizable calls that involve a TTL.",
         [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
   gauge("gyre_stable_cut_ahead_seconds",
-        "How far the stable cut is in the future, because clocks were ahead. Until real time catches up, "
-        "linearizable keys and locks do not expire.",
+        "Normally 0. Clocks that were set ahead can leave the stable cut in the future, by this many "
+        "seconds. Until real time catches up, linearizable keys and locks do not expire.",
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
         "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. Until "
@@ -261,8 +262,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_disk_delete_reserve_bytes", "Free disk space below which deletes are refused.",
         [&disk] { return disk.budget().deletes; });
   gauge("gyre_store_garbage_bytes",
-        "Estimated bytes that compactions can free. Overwritten values are left out of the estimate unless "
-        "disk space is low.",
+        "Estimated bytes that compactions can free. It normally counts only deleted rows. When disk space is "
+        "low, it also counts overwritten values.",
         [&engine] { return engine.EstimateSize().garbage_bytes; });
   gauge("gyre_store_snapshots", "Snapshots that running backups hold; they keep deleted values on disk.",
         [&engine] { return engine.EstimateSize().snapshots; });
@@ -348,7 +349,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         return samples;
       });
   total("gyre_lane_borrowed_seconds_total",
-        "Time that other threads spent running the event loop, which they do to avoid waking its own thread.",
+        "Time spent on event-loop work outside the event loop's thread. Other threads run small steps "
+        "themselves, which saves a thread switch.",
         [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });

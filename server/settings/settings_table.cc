@@ -62,7 +62,8 @@ std::span<const Setting> Settings() {
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
              "name shared by all nodes on one machine; if empty, the boot id. Gyre warns if two replicas "
-             "needlessly share a machine. With an explicit name, it also refuses such plans",
+             "needlessly share a machine. If you set this value, it also refuses rebalances that "
+             "would cause that",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
              "number of nodes that share this machine's memory, disk and cores equally. Above 1, plans that "
@@ -94,8 +95,8 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If you omit it, a new node forms a "
-             "cluster alone, but only if its seeds report no existing cluster",
+             "number of nodes that form a new cluster, the same on each. An explicit 1 always forms a "
+             "cluster alone. The default does so only if no seed reports an existing cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",

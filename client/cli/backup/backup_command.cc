@@ -157,12 +157,13 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
   command.add_option("--without", flags->without, "Skip this node, even if the backup may then miss writes")
       ->type_name("NODE")
       ->transform(NodeName());
-  command.add_flag("--skip-down", options.skip_down,
-                   "Skip nodes that stay down, provided that the others hold every acknowledged write. If a "
-                   "whole region is down, make an incomplete backup and exit with 1");
+  command.add_flag(
+      "--skip-down", options.skip_down,
+      "Skip nodes that stay down, provided that the others hold every acknowledged write. As an exception, a "
+      "region that is down is always skipped; if writes may then be missing, the exit code is 1");
   AddDuration(command, "--wait", flags->wait_ms,
-              "How long to wait for a node that is down (default: --timeout if the node is already down, 5m "
-              "if it fails during the backup)");
+              "How long to wait for a node that is down. By default, the backup waits one request timeout "
+              "for a node that is down at the start, and 5m for one that fails later");
   command.add_flag("--verify", options.verify,
                    "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(

@@ -352,7 +352,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
       "Set a keyspace's replication factor per region, as in carts:west=3");
   add("--quorums", flags->quorums, "NAME:KIND", "Make a keyspace's quorums local to each region, or global");
   add("--home", flags->home, "NAME:REGION",
-      "Set a keyspace's main region, which coordinates its linearizable calls");
+      "Set a keyspace's home region, whose nodes handle its linearizable calls");
   plan->add_option("--name-region", flags->name_region,
                    "Assign this region to all members that do not have one yet")
       ->type_name("REGION")

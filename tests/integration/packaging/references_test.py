@@ -38,7 +38,7 @@ def command_reference(commands):
     repeated = [row for row, count in uses.items() if count > 1 and row[0].startswith("-")]
     names = [name.split()[0] for name, _ in repeated]
     shared = sorted(row for row in repeated if names.count(row[0].split()[0]) == 1)
-    sections = ["## Global options\n" + argument_table(commands[0]["parameters"].items()), "## Shared options\n" + argument_table(shared)]
+    sections = ["## Global options\n" + argument_table(commands[0]["parameters"].items())]
     for command in commands[1:]:
         assert command["summary"], f"{command['name']} has no description"
         if not command["runs"]:
@@ -47,7 +47,7 @@ def command_reference(commands):
         also = ", ".join(f"`{row[0].split()[0]}`" for row in rows if row in shared)
         sections.append(f"## {command['name']}\n\n{command['summary']}.\n" + (f"Shared options: {also}.\n" if also else "")
                         + argument_table(row for row in rows if row not in shared))
-    return "\n".join(sections)
+    return "\n".join([*sections, "## Shared options\n" + argument_table(shared)])
 
 
 def metric_table(text):

@@ -142,14 +142,14 @@ std::string RestartVerdict::who() const {
 void AddRestartOptions(CLI::App& command, RestartQuestion& asked) {
   CLI::Option* const nodes =
       command.add_option("NODE", asked.nodes, "The nodes that would stop together")->transform(NodeName());
-  command.add_option("--zone", asked.zone, "Select all members of this zone for the restart")
+  command.add_option("--zone", asked.zone, "Use all members of this zone, instead of naming the nodes")
       ->type_name("ZONE")
       ->excludes(nodes);
   command.add_flag("--wait", asked.wait,
                    "Wait until the nodes can restart safely; fail if waiting cannot help");
   command
       .add_option("--except", asked.except,
-                  "Allow a node to restart even if this keyspace loses its quorum meanwhile")
+                  "Report the nodes as safe to restart even if this keyspace would lose its quorum")
       ->type_name("KEYSPACE")
       ->allow_extra_args(false);
 }
