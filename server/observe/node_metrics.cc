@@ -349,8 +349,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         return samples;
       });
   total("gyre_lane_borrowed_seconds_total",
-        "Time spent on event-loop work outside the event loop's thread. Other threads run small steps "
-        "themselves, which saves a thread switch.",
+        "Time for which gRPC's threads or the commit thread ran the event loop (lane). On an idle node, that "
+        "is faster than waking the loop's thread.",
         [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });

@@ -61,13 +61,12 @@ std::span<const Setting> Settings() {
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
-             "name shared by all nodes on one machine; if empty, the boot id. Gyre warns if two replicas "
-             "needlessly share a machine. If you set this value, it also refuses rebalances that "
-             "would cause that",
+             "name shared by all nodes on one machine; if empty, the boot id. Plans that needlessly put two "
+             "replicas on one machine are refused if this is set, and otherwise only cause a warning",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
-             "number of nodes that share this machine's memory, disk and cores equally. Above 1, plans that "
-             "needlessly put two replicas here are refused",
+             "number of nodes that share this machine's memory, disk and cores equally. A value above 1 "
+             "enables the same refusal as node.machine",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
             "if this node is removed from the cluster, it exits and next starts as a new node; a store that "
@@ -95,8 +94,8 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. An explicit 1 always forms a "
-             "cluster alone. The default does so only if no seed reports an existing cluster",
+             "number of nodes that form a new cluster, the same on each. If you leave it unset, a new node "
+             "first asks its seeds for an existing cluster. If you write 1, it forms its own cluster at once",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
@@ -159,8 +158,8 @@ std::span<const Setting> Settings() {
                c.limits.hint_share = v.share;
              }),
       Within("limits.watch_bytes", kBytes, "32MiB", 64 * kKiB, kGiB,
-             "memory for the changed keys of watched keyspaces; if it overflows, slow watchers must scan "
-             "their keys again",
+             "memory that buffers changes for clients that watch keys; a client that falls further behind "
+             "must reread all its keys",
              [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
              "minimum disk space that puts must leave free; 0 = no reserve. A large store automatically "

@@ -202,9 +202,9 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
       ->excludes(table);
   command.add_flag("--no-expiry", selection.no_expiry,
                    "Restore keys without their expiry, including keys that have expired since the backup");
-  command.add_flag(
-      "--dry-run", options->dry_run,
-      "Only count the keys that would be written, and the existing keys that differ from the backup");
+  command.add_flag("--dry-run", options->dry_run,
+                   "Change nothing, but count the keys that would be written, and the existing keys that "
+                   "differ from the backup");
   AddCopiesToRestore(command, *options);
   const auto wait_ms = std::make_shared<std::optional<uint64_t>>();
   AddDuration(

@@ -195,7 +195,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   range->add_option("PREFIX", options.prefix, "The partition, or a longer prefix")->check(NotEmpty());
   range
       ->add_option("--from", options.from,
-                   "The lowest key to list. Without PREFIX, this key's partition is listed")
+                   "The lowest key to list. It also selects the partition, if you omit PREFIX")
       ->type_name("KEY")
       ->check(NotEmpty());
   range->add_option("--after", flags->after, "Continue after this key, the last of the previous page")
