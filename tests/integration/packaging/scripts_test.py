@@ -93,6 +93,20 @@ class AnotherSystem(InDirectory):
         self.assertIn("there is no such target", self.build(code=1))
         self.assertEqual(self.calls("micromamba"), [])
 
+    def test_the_basic_tests_run_in_a_tree_that_was_built_without_them(self):
+        """These are the README's two commands. In CI, the tree is already configured for the tests."""
+        self.install("cmake", CMAKE_THAT_FINDS_ALL + """
+case "$*" in *-DGYRE_BUILD_TESTS=ON*) echo tests >>build/buildable-parts ;; esac""")
+        self.install("ctest", "")
+        self.install("summary", "")
+        (self.top / "tests").mkdir()
+        shutil.copy(ROOT / "tests/run", self.top / "tests")
+        shutil.copy(self.top / "bin/summary", self.top / "tests")
+        self.build()
+        result = run(["env", f"--chdir={self.top}", "tests/run"], environment={"PATH": str(self.top / "bin")})
+        self.assertEqual((result.code, result.stderr), (0, ""))
+        self.assertEqual((len(self.calls("cmake")), len(self.calls("ctest"))), (2, 1))
+
     def test_memory_bounds_the_jobs(self):
         self.install("cmake", CMAKE_THAT_FINDS_ALL)
         self.install("nproc", "echo 100000")
