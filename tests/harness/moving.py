@@ -105,7 +105,8 @@ class Load:
             thread.join()
 
     def _write(self, number):
-        chance = random.Random(number)
+        # Each load needs its own write ids. Replicas that remember an id refuse a retry that reuses it.
+        chance = random.Random(f"{self.name}-{number}")
         count = 0
         while not self.ended.is_set():
             key = b"set-%d-%d-%d" % (self.name, number, count)
