@@ -159,8 +159,8 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       ->transform(NodeName());
   command.add_flag(
       "--skip-down", options.skip_down,
-      "Skip nodes that stay down, provided that the others hold every acknowledged write. This option also "
-      "skips a whole region that is down, even if writes are missed; it then exits with 1");
+      "Skip nodes that stay down, provided that the others hold every acknowledged write. The exception "
+      "is a whole region that is down, which is always skipped. If writes may be missing, exit with 1");
   AddDuration(command, "--wait", flags->wait_ms,
               "How long to wait for a node that is down. By default, the backup waits one request timeout "
               "for a node that is down at the start, and 5m for one that fails later");

@@ -371,7 +371,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   const auto how = std::make_shared<ApplyFlags>();
   apply->add_option("FILE", how->file, "The file from gyre cluster plan --out, or - for standard input")
       ->required();
-  apply->add_flag("--wait", how->wait, "Wait until all data has moved, and removed nodes may be stopped");
+  apply->add_flag("--wait", how->wait, "Wait until all data has moved. You can then stop removed nodes");
   apply->add_flag("--force", how->force,
                   "Accept losing keys stored only on dead nodes that the plan removes");
   Explain(

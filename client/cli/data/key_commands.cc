@@ -408,7 +408,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     CLI::Option* number =
         add->add_option("NUMBER", flags->delta, "The amount, which may be negative (default 1)")
             ->transform(SignedNumber());
-    add->add_option("--by", flags->delta, "The amount as an option, needed when --key-base64 replaces KEY")
+    add->add_option("--by", flags->delta, "Another way to give the amount, for use with --key-base64")
         ->type_name("NUMBER")
         ->transform(SignedNumber())
         ->excludes(number);

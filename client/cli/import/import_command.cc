@@ -279,8 +279,8 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   command
       ->add_option("--value-field", flags->form.value,
-                   "The field that holds the value (default \"value\"), or \"*\" for all non-key fields as "
-                   "JSON. If you pass --key-field or --key-template, \"*\" is the default")
+                   "The field that holds the value (default \"value\"). \"*\" stores all non-key fields as "
+                   "JSON. Passing --key-field or --key-template changes the default to \"*\"")
       ->type_name("FIELD")
       ->check(NotEmpty());
   command->add_option("--base64", flags->form.base64, "Decode this field from base64; may be repeated")
