@@ -1,5 +1,5 @@
 // The row of a key in a linearizable keyspace, and what a node keeps of its votes. Layouts in
-// docs/design/linearizable-protocol.md.
+// storage/FORMAT.md.
 //
 // A register travels as the only version of an ordinary record, whose dot is the ballot under one actor for
 // all nodes. So the higher ballot wins every merge, and repair, hints, movement and collection need not know.
