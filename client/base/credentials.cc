@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/base/forks.h"
+#include "proto/support/tls/openssl_exit.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -101,6 +102,7 @@ bool FollowsHandshake(const Credentials& credentials) {
 absl::StatusOr<Credentials> MakeCredentials(const std::optional<TlsFiles>& tls) {
   if (absl::Status may = GrpcMayBeUsed(); !may.ok()) return may;
   if (!tls) return Credentials{};
+  SkipOpenSslCleanupAtExit();
   const auto current = InUse({.ca = tls->ca, .certificate = tls->certificate, .key = tls->key});
   if (!current.ok()) return current.status();
   grpc::experimental::TlsChannelCredentialsOptions options;

@@ -1,7 +1,9 @@
 // A client whose certificate is replaced, one file after the other, while it makes connections.
+#include <cstdlib>
 #include <filesystem>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+#include <openssl/crypto.h>
 
 #include "gyre/admin.h"
 #include "gyre/client.h"
@@ -83,6 +85,25 @@ TEST_F(TlsTest, ManyCertificatesFollowOneAnother) {
     EXPECT_TRUE(client.Put("k", "v").ok());
   }
   EXPECT_EQ(node->handled(), 10);
+}
+
+// Exit handlers run in reverse order, so this one runs after any that OpenSSL has registered.
+[[noreturn]] void ConnectAndExit() {
+  const auto report = [] { std::_Exit(OPENSSL_init_crypto(0, nullptr) == 1 ? 0 : 1); };
+  if (std::atexit(report) != 0) std::_Exit(2);
+  {
+    const Issued authority("client_tls_test_exit");
+    authority.Make("client shop");
+    const CertificateFiles files = authority.Files("client-shop");
+    const TlsFiles tls{.ca = files.ca, .certificate = files.certificate, .key = files.key};
+    if (!Client::Connect({.endpoints = {"127.0.0.1:1"}, .tls = tls}).ok()) std::_Exit(3);
+  }
+  std::exit(4);  // NOLINT(concurrency-mt-unsafe): exiting beside gRPC's threads is what this tests
+}
+
+TEST(TlsExit, OpenSslStaysUsableForTheThreadsOfGrpc) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, which has not used OpenSSL yet
+  EXPECT_EXIT(ConnectAndExit(), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace

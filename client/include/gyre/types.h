@@ -15,6 +15,10 @@ inline namespace sdk_v1 {
 /// Mutual TLS: paths of PEM files. The certificate carries the URI gyre:client:NAME or gyre:admin:NAME among
 /// its subject alternative names. The files are read again for each new connection. You may replace them one
 /// at a time: until the new files match each other, the previous ones stay in use.
+///
+/// gRPC's threads can still use OpenSSL while the program exits, so the SDK disables OpenSSL's exit handler.
+/// If your program uses OpenSSL before it connects, first call
+/// `OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr)`.
 struct TlsFiles {
   std::string ca = {};           ///< the CAs that sign the nodes' certificates; each may be an intermediate
   std::string certificate = {};  ///< the client's certificate, followed by any intermediates

@@ -267,6 +267,17 @@ class WhoMayWhat(SecureTest):
         self.assert_exit(7, run([GYRE, "--endpoints", self.cluster.endpoints(), "get", "e"], environment=environment))
 
 
+class Exiting(unittest.TestCase):
+    def test_libraries_are_not_torn_down_under_the_threads_of_grpc(self):
+        """The dynamic linker's exit handler, like OpenSSL's, is registered before main, and reports when it runs."""
+        for program in (GYRE, GYRED):
+            result = run([program, "--version"], environment={"LD_DEBUG": "files"})
+            self.assertEqual(result.code, 0, program)
+            self.assertRegex(result.stdout, rb"\d+\.\d+\.\d+", program)
+            self.assertIn("calling init", result.stderr, program)
+            self.assertNotIn("calling fini", result.stderr, program)
+
+
 class Strangers(SecureTest):
     NODES = 1
 
