@@ -1,4 +1,4 @@
-// Disables OpenSSL's exit handler.
+// Two ways to keep OpenSSL's exit handler from running.
 #include "proto/support/tls/openssl_exit.h"
 
 #include <cstdio>

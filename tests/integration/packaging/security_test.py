@@ -269,7 +269,7 @@ class WhoMayWhat(SecureTest):
 
 class Exiting(unittest.TestCase):
     def test_libraries_are_not_torn_down_under_the_threads_of_grpc(self):
-        """The dynamic linker's exit handler, like OpenSSL's, is registered before main, and reports when it runs."""
+        """The dynamic linker's exit handler is registered before main, like OpenSSL's, and can be traced."""
         for program in (GYRE, GYRED):
             result = run([program, "--version"], environment={"LD_DEBUG": "files"})
             self.assertEqual(result.code, 0, program)
