@@ -90,7 +90,7 @@ void ClosedLogs::Prune(rocksdb::DB& db) {
     }
   }
   const absl::MutexLock lock(&mutex_);
-  env_ = &env;
+  files_ = env.GetFileSystem();
   to_delete_ = std::move(forgotten);
 }
 
@@ -102,11 +102,11 @@ void ClosedLogs::DeleteLoop() {
   for (;;) {
     mutex_.Await(absl::Condition(&woken));
     if (to_delete_.empty()) return;
-    rocksdb::Env& env = *env_;
+    const std::shared_ptr<rocksdb::FileSystem> files = files_;
     const std::string path = std::move(to_delete_.back());
     to_delete_.pop_back();
     mutex_.Unlock();
-    env.DeleteFile(path).PermitUncheckedError();
+    files->DeleteFile(path, {}, nullptr).PermitUncheckedError();
     mutex_.Lock();
   }
 }

@@ -6,7 +6,9 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <rocksdb/db.h>
+#include <rocksdb/file_system.h>
 #include <string>
 #include <thread>
 #include <vector>
@@ -35,7 +37,8 @@ class ClosedLogs {
   void ForgetBefore(uint64_t number) { needed_from_ = number; }
   // Has the forgotten logs deleted on a background thread. A file system that discards blocks
   // takes milliseconds for each log, and all writes would wait for that. Only the logs beyond the archive's
-  // limit are deleted before this returns. The Env of `db` must outlive this object.
+  // limit are deleted before this returns. `db` may close meanwhile, but the Env that was given
+  // in RocksOptions must outlive this object.
   void Prune(rocksdb::DB& db);
 
  private:
@@ -49,8 +52,8 @@ class ClosedLogs {
   std::atomic<uint64_t> needed_from_ = 0;
   std::atomic<uint64_t> last_uncached_ = 0;  // the number of a log
   absl::Mutex mutex_;
-  rocksdb::Env* env_ ABSL_GUARDED_BY(mutex_) = nullptr;
-  std::vector<std::string> to_delete_ ABSL_GUARDED_BY(mutex_);  // paths in env_, the newest log first
+  std::shared_ptr<rocksdb::FileSystem> files_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> to_delete_ ABSL_GUARDED_BY(mutex_);  // paths in files_, the newest log first
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_{[this] { DeleteLoop(); }};
 };

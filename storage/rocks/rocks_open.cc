@@ -20,6 +20,7 @@
 #include <sys/resource.h>
 #include <utility>
 
+#include "storage/rocks/rocks_manifest.h"
 #include "storage/rocks/rocks_memtable.h"
 #include "storage/rocks/rocks_order.h"
 #include "storage/rocks/rocks_owner.h"
@@ -289,6 +290,8 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
   family.sst_partitioner_factory = opened->fences;
   rocksdb::DBOptions database = DatabaseOptions(path, options);
+  opened->env = GuardManifest(*database.env);
+  database.env = opened->env.get();
   database.rate_limiter = opened->pace;
   if (damaged) {
     family.disable_auto_compactions = true;

@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 #include <memory>
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
 #include <rocksdb/snapshot.h>
 #include <set>
 #include <string>
@@ -32,6 +33,7 @@ struct OpenedRocks {
 
   rocksdb::ColumnFamilyHandle* Family(Table table) const { return families[static_cast<size_t>(table)]; }
 
+  std::unique_ptr<rocksdb::Env> env;  // outlives `db`
   std::shared_ptr<Merging> merging;
   std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
   std::shared_ptr<Fences> fences = std::make_shared<Fences>();

@@ -46,6 +46,9 @@ class DirectFile {
   bool ok() const { return result_.status.ok(); }
   const ScrubbedFile& result() const { return result_; }
 
+  // It is no damage if the bytes behind these vanish while the file is read.
+  void MayShrinkTo(uint64_t bytes) { may_shrink_to_ = bytes; }
+
   // Fewer bytes at the end of the file. The view lives until the next call.
   std::string_view Read(uint64_t offset, uint64_t bytes) {
     constexpr size_t kAlign = 4096;
@@ -59,6 +62,10 @@ class DirectFile {
     for (size_t done = 0; ok() && done < wanted;) {
       const ssize_t got = pread(file_, to + done, whole - done, static_cast<off_t>(offset - skipped + done));
       if (got > 0) done += static_cast<size_t>(got);
+      if (const uint64_t end = offset - skipped + done; got == 0 && end >= may_shrink_to_) {
+        size_ = end;
+        return {to + skipped, std::max(done, skipped) - skipped};
+      }
       if (got == 0) Damaged("it has become shorter");
       if (got < 0 && errno != EINTR) Refused(errno);
     }
@@ -83,6 +90,7 @@ class DirectFile {
   const absl::FunctionRef<absl::Status(uint64_t)> pace_;
   int file_;
   uint64_t size_ = 0;
+  uint64_t may_shrink_to_ = UINT64_MAX;
   std::vector<char> buffer_;
   ScrubbedFile result_;
 };
@@ -196,6 +204,7 @@ ScrubbedFile ScrubFile(const std::string& directory, const Engine::File& file,
   } else if (file.name.ends_with(".blob")) {
     ScrubBlobs(direct);
   } else {
+    if (file.name.starts_with("MANIFEST-")) direct.MayShrinkTo(file.synced_bytes);  // see rocks_manifest.h
     ScrubRecords(direct, file.synced_bytes);
   }
   if (!file.name.starts_with("MANIFEST-")) return direct.result();
@@ -219,7 +228,9 @@ absl::StatusOr<std::vector<Engine::File>> FilesInUse(rocksdb::DB& db) {
     if (number > 0) files.push_back({number, name, synced_bytes});
   };
   for (const std::string& name : listed) {
-    if (name.starts_with("/MANIFEST-")) add(name.substr(1), name.find('-'), manifest_bytes);
+    // A MANIFEST without synced bytes could not be written. That CURRENT names an older one is no damage.
+    if (name.starts_with("/MANIFEST-") && manifest_bytes > 0)
+      add(name.substr(1), name.find('-'), manifest_bytes);
     if (name.ends_with(".sst") || name.ends_with(".blob")) add(name.substr(1), 0, 0);
   }
   for (const std::string& name : present) {

@@ -16,6 +16,7 @@ void SyncedNote::Write(rocksdb::DB& db) {
   std::vector<std::string> names;
   uint64_t bytes = 0;  // RocksDB raises this after the sync
   if (!db.GetLiveFiles(names, &bytes, /*flush_memtable=*/false).ok()) return;
+  if (bytes == 0) return;  // RocksDB has failed to write this MANIFEST, and CURRENT may name an older one
   const auto manifest =
       std::ranges::find_if(names, [](const auto& name) { return name.starts_with("/MANIFEST-"); });
   if (manifest == names.end()) return;

@@ -243,8 +243,14 @@ class FaultFileSystem::Writable final : public rocksdb::FSWritableFileOwnerWrapp
                              rocksdb::IODebugContext*) override {
     return rocksdb::IOStatus::OK();
   }
-  rocksdb::IOStatus Truncate(uint64_t, const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
-    return Unknown();
+  // After a power cut the bytes stay, because Restart may need them.
+  rocksdb::IOStatus Truncate(uint64_t bytes, const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    const std::lock_guard lock(files_.mutex_);
+    if (bytes < body_->synced || bytes > body_->bytes) return Unknown();
+    if (!files_.powered_) return rocksdb::IOStatus::OK();
+    body_->bytes = bytes;
+    return target()->Truncate(bytes, options, debug);
   }
 
  private:
