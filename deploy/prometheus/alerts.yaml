@@ -45,6 +45,27 @@ groups:
         annotations:
           summary: "{{ $value }} members were declared dead and are not replaced yet: their keys lack a replica"
           action: "gyre cluster status names the plan that replaces them."
+      - alert: GyreSeedInOtherCluster
+        expr: gyre_seeds_in_other_clusters > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a seed of {{ $labels.instance }} belongs to another cluster: writes to one cluster never reach the other"
+          action: "Its log names the seed. Correct cluster.seeds, or stop the node that formed a cluster by mistake and export its keys."
+      - alert: GyreTakeOverIgnored
+        expr: gyre_take_over_ignored == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still serves although a take-over declared it dead: its writes never reach the cluster"
+          action: "Keep applications away from it. Export the keys that you need, then stop it and remove cluster.ignore_take_over."
+      - alert: GyreMembershipUnconfirmed
+        expr: gyre_membership_unconfirmed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses calls, because it has not confirmed that it belongs to a cluster"
+          action: "Its /readyz page says why. Start the other members, and check cluster.seeds and the listen.peer ports."
       - alert: GyreRegionBehind
         expr: max by (job, peer_region) (gyre_region_lag_seconds) > 60
         for: 5m
@@ -186,6 +207,20 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }} is too far from the others'; they coordinate its writes"
           action: "Correct the clock; see gyre_clock_offset_seconds."
+      - alert: GyreClockUnverified
+        expr: gyre_clock_is_unverified == 1  # also on a new node, until it is added
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot verify its clock: lock calls and DynamoDB writes through it fail"
+          action: "It must reach a majority of the members, and their clocks must agree. Start those that are down, and synchronise all clocks. If it is not a member yet, add it or stop it."
+      - alert: GyreStableCutAhead
+        expr: gyre_stable_cut_ahead_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the stable cut of {{ $labels.instance }} is {{ $value | humanizeDuration }} in the future: until then, locks do not expire and deleted keys stay on disk"
+          action: "Check all clocks. If they are correct, wait, or export the keys into a new cluster: docs/operating/clocks.md, When all clocks were ahead."
       - alert: GyreCertificateExpires
         expr: gyre_certificate_expiry_seconds - time() < 30 * 86400
         labels: {severity: warning}

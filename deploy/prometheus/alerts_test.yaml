@@ -276,3 +276,73 @@ tests:
               summary: "region west may lack the writes of the last 7m 0s"
               action: "gyre cluster status says whether the link is cut or slow. Do not give up a region that is only cut off."
       - {eval_time: 8m, alertname: GyreRegionBehind, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_seeds_in_other_clusters{job="gyre", instance="a"}', values: "1x5 0"}
+      - {series: 'gyre_seeds_in_other_clusters{job="gyre", instance="b"}', values: "1 0x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreSeedInOtherCluster, exp_alerts: []}
+      - eval_time: 5m
+        alertname: GyreSeedInOtherCluster
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a seed of a belongs to another cluster: writes to one cluster never reach the other"
+              action: "Its log names the seed. Correct cluster.seeds, or stop the node that formed a cluster by mistake and export its keys."
+      - {eval_time: 6m, alertname: GyreSeedInOtherCluster, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_take_over_ignored{job="gyre", instance="a"}', values: "1x5 0"}
+      - {series: 'gyre_take_over_ignored{job="gyre", instance="b"}', values: "1 0x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreTakeOverIgnored, exp_alerts: []}
+      - eval_time: 5m
+        alertname: GyreTakeOverIgnored
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a still serves although a take-over declared it dead: its writes never reach the cluster"
+              action: "Keep applications away from it. Export the keys that you need, then stop it and remove cluster.ignore_take_over."
+      - {eval_time: 6m, alertname: GyreTakeOverIgnored, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_membership_unconfirmed{job="gyre", instance="a"}', values: "1x10 0"}
+      - {series: 'gyre_membership_unconfirmed{job="gyre", instance="b"}', values: "1 0x10"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GyreMembershipUnconfirmed, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GyreMembershipUnconfirmed
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a refuses calls, because it has not confirmed that it belongs to a cluster"
+              action: "Its /readyz page says why. Start the other members, and check cluster.seeds and the listen.peer ports."
+      - {eval_time: 11m, alertname: GyreMembershipUnconfirmed, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_clock_is_unverified{job="gyre", instance="a"}', values: "1x15 0"}
+      - {series: 'gyre_clock_is_unverified{job="gyre", instance="b"}', values: "1 0x15"}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: GyreClockUnverified, exp_alerts: []}
+      - eval_time: 15m
+        alertname: GyreClockUnverified
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a cannot verify its clock: lock calls and DynamoDB writes through it fail"
+              action: "It must reach a majority of the members, and their clocks must agree. Start those that are down, and synchronise all clocks. If it is not a member yet, add it or stop it."
+      - {eval_time: 16m, alertname: GyreClockUnverified, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_stable_cut_ahead_seconds{job="gyre", instance="a"}', values: "3600x5 0"}
+      - {series: 'gyre_stable_cut_ahead_seconds{job="gyre", instance="b"}', values: "3600 0x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreStableCutAhead, exp_alerts: []}
+      - eval_time: 5m
+        alertname: GyreStableCutAhead
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "the stable cut of a is 1h 0m 0s in the future: until then, locks do not expire and deleted keys stay on disk"
+              action: "Check all clocks. If they are correct, wait, or export the keys into a new cluster: docs/operating/clocks.md, When all clocks were ahead."
+      - {eval_time: 6m, alertname: GyreStableCutAhead, exp_alerts: []}
