@@ -9,7 +9,7 @@ import random
 import shutil
 import unittest
 
-from cluster import Cluster, kv_pb2, wait_until
+from cluster import Cluster, admin_pb2, kv_pb2, wait_until
 
 ROWS = 5000
 PATIENCE = 120  # seconds; under a sanitizer everything is slow
@@ -37,6 +37,14 @@ class Readers(unittest.TestCase):
         for number, reply in zip(numbers, replies):
             self.assertTrue([each.value for each in reply.get.values] == [value_of(number, version)], number)
 
+    def compact(self, node):
+        """Not by `gyre node compact`, which allows a node only one second for its first answer."""
+        def has_ended(start):
+            return node.admin.NodeCompact(admin_pb2.NodeCompactRequest(start=start), timeout=PATIENCE).ended
+
+        if not has_ended(start=True):
+            wait_until("the compaction has ended", lambda: has_ended(start=False), PATIENCE)
+
     def test_gets_puts_and_scans_beside_a_compaction_and_a_refill(self):
         with Cluster(3, {"storage": {"memory": "16MiB"}}) as cluster, concurrent.futures.ThreadPoolExecutor(4) as pool:
             first, second, third = cluster.nodes
@@ -49,8 +57,7 @@ class Readers(unittest.TestCase):
             kept, changed = range(0, ROWS, 2), range(1, ROWS, 2)
             scanned = pool.submit(lambda: len(second.scan(timeout=PATIENCE)))
             work = [pool.submit(self.read, first, kept, 0), pool.submit(self.write, second, changed, 1)]
-            compacted = cluster.cli("node", "compact", "--node", first.address, seconds=PATIENCE)
-            self.assertEqual(compacted.code, 0, compacted)
+            self.compact(first)
             for each in work:
                 each.result()
             self.assertEqual(scanned.result(), ROWS)
