@@ -8,7 +8,7 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: buildpack-deps:bookworm-scm  # Debian 12 with git
       options: --init --privileged --cgroupns host --volume /dev:/dev  # tests make disks, networks and control groups

@@ -12,6 +12,8 @@ import grpc
 from cluster import GYRED, Node, admin_pb2, free_ports, kv_pb2, wait_until
 
 ATTEMPTS = 3
+# Seconds between two calls of a load. .ci/nightly sets 0, because a load at full speed hits shorter races.
+PAUSE = float(os.environ.get("LOAD_PAUSE", "0.01"))
 QUORUM = kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM)
 
 
@@ -78,7 +80,7 @@ class Load:
 
     names = itertools.count()  # a retry supersedes nothing, and so must not meet what another load wrote
 
-    def __init__(self, nodes, writers=2, readers=2, pause=0.01, strict=False):
+    def __init__(self, nodes, writers=2, readers=2, pause=PAUSE, strict=False):
         """`pause`: the seconds that each thread rests between two calls."""
         self.name = next(Load.names)
         self.nodes = list(nodes)

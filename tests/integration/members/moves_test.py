@@ -8,7 +8,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import Cluster, Node, free_ports, kv_pb2, wait_until
-from moving import Load, add_node, change, holders, id_of, plan, wait_converged, wait_known
+from moving import PAUSE, Load, add_node, change, holders, id_of, plan, wait_converged, wait_known
 
 ONE = kv_pb2.Replicas(name=kv_pb2.Replicas.ONE)
 ROUNDS = int(os.environ.get("MOVE_ROUNDS", "1"))
@@ -38,7 +38,7 @@ class Moves(ClusterTest):
 
     def test_E48_E50_E54_E56_E57_grow_and_shrink_under_load(self):
         spares = [add_node(self.cluster), add_node(self.cluster)]
-        with Load(self.nodes[:3], pause=0) as load:
+        with Load(self.nodes[:3]) as load:
             for round_ in range(ROUNDS):
                 for spare in spares:
                     change(self.cluster, "--add", id_of(spare))
@@ -63,8 +63,8 @@ class Moves(ClusterTest):
     def test_E45_a_dead_node_is_replaced_under_load(self):
         dead = self.nodes[2]
         old = id_of(dead)
-        with Load(self.nodes[:2], pause=0) as load:
-            wait_until("something is written", lambda: len(load.acked) > 200)
+        with Load(self.nodes[:2]) as load:
+            wait_until("something is written", lambda: len(load.acked) > 200, 120)
             dead.kill()
             spare = add_node(self.cluster, wait=False)
             alive = [self.nodes[0], self.nodes[1], spare]
@@ -72,7 +72,7 @@ class Moves(ClusterTest):
             change(self.cluster, "--replace", f"{old}={id_of(spare)}", nodes=self.nodes[:2])
             load.nodes.append(spare)
             count = len(load.acked)
-            wait_until("more is written", lambda: len(load.acked) > count + 100)
+            wait_until("more is written", lambda: len(load.acked) > count + 100, 120)
         self.assertEqual(load.wrong, [])
         wait_converged(self.cluster, nodes=alive)
         for key in load.acked:
@@ -96,14 +96,15 @@ class Moves(ClusterTest):
             self.cluster.wait_connected()  # a new member has links only from now on
             reads = 0
             # Until it is over, and for some time after that, in which the leaver drops what it had.
-            ended = None
+            ended, deadline = None, time.monotonic() + 240
             while ended is None or time.monotonic() < ended + 6:
                 for key in keys[reads % 2900:][:100]:
                     self.assertEqual(spare.values(key, r=ONE), [b"v" * 100], (step, key, reads))
+                    time.sleep(PAUSE / 2)
                 reads += 100
                 if ended is None and not self.is_moving():
                     ended = time.monotonic()
-                self.assertLess(reads, 1_000_000, "the movement does not end")
+                self.assertLess(time.monotonic(), deadline, "the movement does not end")
         wait_until("it holds nothing", lambda: all(holders([spare], key) == 0 for key in keys[::50]), 60)
         for key in keys[::10]:
             self.assertEqual(spare.values(key, r=ONE), [b"v" * 100])

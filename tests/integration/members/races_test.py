@@ -52,7 +52,7 @@ class Races(ClusterTest):
     def test_three_clients_add_three_nodes(self):
         cluster = self.enterContext(Cluster(3))
         members = list(cluster.nodes)
-        with Load(members, pause=0) as load:
+        with Load(members) as load:
             spares = [add_node(cluster) for _ in range(3)]
             paths = [plan(cluster, "--add", id_of(spare), nodes=[member])[1] for spare, member in zip(spares, members)]
             results = at_once([

@@ -50,4 +50,5 @@ class SdkAlone(ClusterTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    # Each case builds the whole SDK, so .ci/nightly runs the other one.
+    unittest.main(defaultTest="SdkAlone.test_by_fetch_content")
