@@ -13,10 +13,12 @@ import urllib.request
 from google.protobuf import descriptor_pb2
 
 from cluster import GYRE, GYRED, Cluster, run, wait_until
+from moving import add_node
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 PROTOS = ["proto/kv.proto", "proto/admin.proto"]
+WAITING_STATUS = "cluster status --wait -o json"
 
 
 def releases():
@@ -110,6 +112,13 @@ def _answer_of_route(cluster, route):
             return [error.code, []]
 
 
+def _fields_of_a_status_with_a_note(cluster):
+    """An empty list shows no fields, and a healthy cluster may have no note. A node that waits to be added gives one."""
+    add_node(cluster)
+    wait_until("the status has a note", lambda: json.loads(cluster.cli("cluster", "status", "-o", "json").stdout)["notes"])
+    return _answer_of_command(cluster, WAITING_STATUS)[1]
+
+
 @functools.cache
 def answers():
     """Of command lines, in their order, exit code and JSON fields; of routes status and content type.
@@ -120,7 +129,9 @@ def answers():
     asked = dict.fromkeys(each for file in files if file.exists() for each in json.loads(file.read_text()))
     with Cluster(3) as cluster:
         wait_converged(cluster)
-        return {each: (_answer_of_route if each.startswith("/") else _answer_of_command)(cluster, each) for each in asked}
+        found = {each: (_answer_of_route if each.startswith("/") else _answer_of_command)(cluster, each) for each in asked}
+        found[WAITING_STATUS][1] = sorted({*found[WAITING_STATUS][1], *_fields_of_a_status_with_a_note(cluster)})
+        return found
 
 
 def record(folder):
