@@ -18,7 +18,7 @@ from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED
 from encrypting import PASSPHRASE, SAMPLE_KEY, WITH_PASSPHRASE, Key, cheap_key_files, load_orders
 from pages import read
-from releases import needs_programs
+from releases import needs_programs, programs_at_hand
 from terminal import Terminal
 
 KEYSPACE = "purchases"
@@ -182,10 +182,11 @@ class Encrypted(ClusterTest):
             self.assertTrue(repository.objects() == objects)
 
     @needs_programs("CLI_RELEASED")
-    def test_the_last_release_reads_it(self):
+    def test_the_last_release_and_0_5_read_it(self):
         for repository in self.both:
             self.begin(repository)
-            Repository(repository.location, repository.environment, [os.environ["CLI_RELEASED"]]).must("check")
+            for program in programs_at_hand("CLI_RELEASED", "CLI_0_5"):
+                Repository(repository.location, repository.environment, [program]).must("check")
 
     def test_a_change_of_the_passphrase_touches_only_the_key_files(self):
         for repository in self.both:

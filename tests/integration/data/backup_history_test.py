@@ -183,17 +183,21 @@ class History(ClusterTest):
 
     @needs_programs("GYRED_RELEASED")
     def test_a_member_of_the_last_release_is_read_and_written_and_holds(self):
-        self.back_up_and_restore([GYRED, os.environ["GYRED_RELEASED"], GYRED], held=True, warnings=0)
+        self.back_up_and_restore([GYRED, os.environ["GYRED_RELEASED"], GYRED], held=True, warnings=0, restore_yields=True)
+
+    @needs_programs("GYRED_0_5")
+    def test_a_cluster_of_0_5_is_read_and_written_and_holds(self):
+        self.back_up_and_restore([os.environ["GYRED_0_5"]] * 3, held=True, warnings=0, restore_yields=True)
 
     @needs_programs("GYRED_0_4")
     def test_a_cluster_of_0_4_is_read_and_written_and_holds(self):
-        self.back_up_and_restore([os.environ["GYRED_0_4"]] * 3, held=True, warnings=0)
+        self.back_up_and_restore([os.environ["GYRED_0_4"]] * 3, held=True, warnings=0, restore_yields=False)
 
     @needs_0_3
     def test_a_cluster_of_0_3_is_read_and_written_but_does_not_hold(self):
-        self.back_up_and_restore([os.environ["GYRED_0_3"]] * 3, held=False, warnings=1)
+        self.back_up_and_restore([os.environ["GYRED_0_3"]] * 3, held=False, warnings=1, restore_yields=False)
 
-    def back_up_and_restore(self, programs, held, warnings):
+    def back_up_and_restore(self, programs, held, warnings, restore_yields):
         cluster = Cluster(3)
         for node, program in zip(cluster.nodes, programs):
             node.program = program
@@ -202,7 +206,7 @@ class History(ClusterTest):
         taken = self.repository.backup(cluster, "--hold")
         self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, held, warnings))
         restored = self.repository.restore(cluster, "--only", "default", "--as", "copy")
-        self.assertEqual("may replace a write" in str(restored["warnings"]), GYRED not in programs)
+        self.assertEqual("may replace a write" in str(restored["warnings"]), not restore_yields)
         self.assertEqual(contents(cluster.nodes[1], "copy"), contents(cluster.nodes[0]))
 
     @needs_0_3

@@ -48,10 +48,11 @@ class Upgrade(unittest.TestCase):
             self.write_and_read("back")
 
 
-@needs_programs("GYRED_0_1", "GYRED_0_2", "GYRED_0_3", "GYRED_0_4", "GYRED_RELEASED")
+@needs_programs("GYRED_0_1", "GYRED_0_2", "GYRED_0_3", "GYRED_0_4", "GYRED_0_5", "GYRED_RELEASED")
 class EarlierReleases(unittest.TestCase):
     def test_a_member_of_two_releases_before_is_refused_until_it_is_upgraded_as_advised(self):
-        for variable, version in (("GYRED_0_4", "0.4.0"), ("GYRED_0_3", "0.3.0"), ("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
+        for minor in (5, 4, 3, 2, 1):
+            variable, version = f"GYRED_0_{minor}", f"0.{minor}.0"
             cluster = Cluster(3)
             new, other, old = cluster.nodes
             for node in cluster.nodes:
@@ -78,6 +79,9 @@ class EarlierReleases(unittest.TestCase):
                 self.assertEqual([old.values(key, r=ALL) for key in (b"before", b"meanwhile")], [[b"kept"], [b"kept"]])
 
     def test_such_a_node_cannot_be_added(self):
+        self.assert_not_added(os.environ["GYRED_0_5"], "0.5.0")
+
+    def test_a_node_of_0_4_cannot_be_added(self):
         self.assert_not_added(os.environ["GYRED_0_4"], "0.4.0")
 
     def test_a_node_of_0_2_cannot_be_added(self):

@@ -71,7 +71,7 @@ class ThreeNodes(ClusterTest):
 
     @needs_programs("CLI_RELEASED")
     def test_holders_of_all_releases_exclude_each_other(self):
-        programs = [GYRE, *programs_at_hand("CLI_RELEASED", "CLI_0_4", "CLI_0_3")] * 3
+        programs = [GYRE, *programs_at_hand("CLI_RELEASED", "CLI_0_5", "CLI_0_4", "CLI_0_3")] * 3
         self.nodes[0].put(b"mixed", b"another", keyspace="exact")
         alone = ["sh", "-c", 'mkdir "$0" && sleep 0.05 && rmdir "$0"', os.path.join(self.cluster.directory, "held")]
         waiters = [waiter(self, self.cluster, "mixed", *alone, program=program) for program in programs]

@@ -131,17 +131,24 @@ class Transactions(unittest.TestCase):
 
     @needs_programs("FRONT_RELEASED")
     def test_the_front_of_the_last_release_shares_a_table(self):
-        account, = open_accounts(self.client, "shared", 1, **STREAM)
-        with Front(self.cluster, program=os.environ["FRONT_RELEASED"]) as released:
+        self.assert_table_is_shared("shared", os.environ["FRONT_RELEASED"])
+
+    @needs_programs("FRONT_0_5")
+    def test_the_front_of_0_5_shares_a_table(self):
+        self.assert_table_is_shared("shared-with-0.5", os.environ["FRONT_0_5"])
+
+    def assert_table_is_shared(self, name, program):
+        account, = open_accounts(self.client, name, 1, **STREAM)
+        with Front(self.cluster, program=program) as released:
             clients = (Unsigned(released.port), self.client)
             for client in clients:
                 client.must("TransactWriteItems", TransactItems=[add(account, 1)])
             for client in clients:
-                items = client.all_items("Scan", TableName="shared", ConsistentRead=True)
+                items = client.all_items("Scan", TableName=name, ConsistentRead=True)
                 self.assertEqual(total(items), BALANCE + 2)
             for client in clients:
-                client.must("TransactWriteItems", TransactItems=[add(account, 1)], ClientRequestToken="sent to both")
-            self.assertEqual(total(self.client.all_items("Scan", TableName="shared")), BALANCE + 3)
+                client.must("TransactWriteItems", TransactItems=[add(account, 1)], ClientRequestToken=name)
+            self.assertEqual(total(self.client.all_items("Scan", TableName=name)), BALANCE + 3)
 
     @needs_programs("FRONT_0_4")
     def test_the_front_of_0_4_takes_a_readers_stub_for_no_item(self):

@@ -178,6 +178,17 @@ class Faults(unittest.TestCase):
             self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
         self.assert_holders_exclude_each_other(cluster, os.environ["CLI_RELEASED"])
 
+    @needs_programs("GYRED_0_5", "CLI_0_5")
+    def test_in_a_cluster_of_0_5_a_watch_works_and_holders_exclude_each_other(self):
+        cluster = Cluster(3)
+        for node in cluster.nodes:
+            node.program = os.environ["GYRED_0_5"]
+        self.enterContext(cluster)
+        with Watch(cluster) as watch:
+            watch.until()
+            self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
+        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_0_5"])
+
     @needs_programs("GYRED_0_3", "CLI_0_3")
     def test_in_a_cluster_of_0_3_a_watch_fails_and_holders_exclude_each_other(self):
         cluster = Cluster(3)
@@ -230,7 +241,16 @@ class ThroughOnePort(unittest.TestCase):
     def test_polls_are_relayed_to_and_from_the_last_release(self):
         cluster = Cluster(2).hidden()
         cluster.nodes[1].program = os.environ["GYRED_RELEASED"]
-        self.enterContext(cluster)
+        self.assert_each_node_relays(self.enterContext(cluster))
+
+    @needs_programs("GYRED_0_5")
+    def test_polls_are_relayed_in_a_cluster_of_0_5(self):
+        cluster = Cluster(2).hidden()
+        for node in cluster.nodes:
+            node.program = os.environ["GYRED_0_5"]
+        self.assert_each_node_relays(self.enterContext(cluster))
+
+    def assert_each_node_relays(self, cluster):
         for node in cluster.nodes:
             keyspace = f"spread-{node.index}"
             cluster.create_keyspace(keyspace, n=1)
