@@ -46,10 +46,4 @@ inline bool FormationNeedsZones(const v1::ClusterStatusReply& status) {
   return absl::StrContains(status.formation_obstacle(), frozen::kSetZones);
 }
 
-// The facts of a newer node lack the field, too, if a node of 0.5 has passed them on by gossip.
-inline bool RebuildAwaitsConsent(const v1::NodeFacts& facts) {
-  if (facts.has_rebuild_awaits_consent()) return facts.rebuild_awaits_consent();
-  return absl::StrContains(facts.rebuild_obstacle(), frozen::kNoSecondReplica);
-}
-
 }  // namespace gyre::older_nodes

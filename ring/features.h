@@ -5,6 +5,7 @@
 //   0.3  give-ups, take-overs, large partitions, bounds of adds, keep_expiry, not_after_ms, settled pages
 //   0.4  recoveries past damage, handovers after an abort, changes of keyspaces during a rebalance
 //   0.5  names of nodes and machines, comparisons before a cluster shrinks below N
+//   0.6  reasons of errors, the disk space that a linearizable write needs
 //
 // Features go by a node's version, and not by facts of their own, because an old node hands on by gossip
 // only the facts that it knows. Pure functions.
@@ -18,7 +19,7 @@ namespace gyre {
 
 // A release as one number, 1000 * major + minor: 0.3.1 has level 3. 0 stands for an unknown one.
 using ReleaseLevel = uint32_t;
-inline constexpr ReleaseLevel kOwnLevel = 6;
+inline constexpr ReleaseLevel kOwnLevel = 7;
 
 struct Feature {
   ReleaseLevel since;

@@ -40,14 +40,6 @@ TEST(OlderNodes, AFailedRelayDiffersFromAFailedConnection) {
 }
 
 TEST(OlderNodes, AFieldThatWasSentOverridesTheText) {
-  v1::NodeFacts facts;
-  facts.set_rebuild_obstacle("a member is down");
-  EXPECT_FALSE(older_nodes::RebuildAwaitsConsent(facts));
-  facts.set_rebuild_obstacle("keyspace 'default' has no second replica to fill from");
-  EXPECT_TRUE(older_nodes::RebuildAwaitsConsent(facts));
-  facts.set_rebuild_awaits_consent(false);
-  EXPECT_FALSE(older_nodes::RebuildAwaitsConsent(facts));
-
   v1::ClusterStatusReply status;
   status.set_formation_needs_zones(true);
   EXPECT_TRUE(older_nodes::FormationNeedsZones(status));

@@ -76,8 +76,7 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
   const Holdings& holdings = replica_.holdings();
   const absl::Status& room = asked.room == peer::Room::kPuts ? holdings.room() : holdings.room_for_deletes();
-  if (asked.room != peer::Room::kUnspecified && absl::IsResourceExhausted(room))
-    return answer({.code = peer::Vote::kNoRoom});
+  if (absl::IsResourceExhausted(room)) return answer({.code = peer::Vote::kNoRoom});
   if (!replica_.health().ok()) return answer({.code = replica_.health().code()});
   if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
     state_.reach = std::max(state_.reach, asked.ballot + kLease);

@@ -188,15 +188,15 @@ struct CutState {
   uint64_t checked_least_ms = 0;
   uint64_t checked_most_ms = 0;
 };
-// The part of the space budget that a round needs. Nodes of 0.5 neither send nor check it.
-enum class Room : uint8_t { kUnspecified, kDeletes, kPuts };
+// The part of the space budget that a round needs.
+enum class Room : uint8_t { kDeletes = 1, kPuts = 2 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {
   std::string row_key;
   uint64_t ballot = 0;
   uint64_t known = 0;  // the sender has the row of this ballot
   RecordBytes record;
-  Room room = Room::kUnspecified;
+  Room room = Room::kPuts;
 };
 struct Vote {
   static constexpr absl::StatusCode kOutbid = absl::StatusCode::kAlreadyExists;

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "proto/older_nodes.h"
-
 namespace gyre {
 namespace {
 
@@ -75,7 +73,7 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .damaged = from.facts().damaged(),
                     .damage = from.facts().damage(),
                     .rebuild_obstacle = from.facts().rebuild_obstacle(),
-                    .rebuild_awaits_consent = older_nodes::RebuildAwaitsConsent(from.facts()),
+                    .rebuild_awaits_consent = from.facts().rebuild_awaits_consent(),
                     .damage_met = from.facts().damage_met(),
                     .rows_healed = from.facts().rows_healed(),
                     .scrubbed_ms = from.facts().scrubbed_ms(),

@@ -258,10 +258,11 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       v1::Propose& asked = *from.mutable_propose();
       if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
         return Refused("a proposal has no row key, or a ballot out of range");
-      message.body = peer::Propose{
-          std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
-          ToRecord(std::move(*asked.mutable_record())),
-          static_cast<peer::Room>(std::min(asked.room(), static_cast<uint32_t>(peer::Room::kPuts)))};
+      message.body =
+          peer::Propose{std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
+                        ToRecord(std::move(*asked.mutable_record())),
+                        asked.room() == static_cast<uint32_t>(peer::Room::kDeletes) ? peer::Room::kDeletes
+                                                                                    : peer::Room::kPuts};
       return message;
     }
     case v1::PeerMessage::kVote: {

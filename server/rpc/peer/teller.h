@@ -17,7 +17,7 @@
 namespace gyre {
 
 // A trailer of Peer.Tell: the receiver has a layout, and the sender has none. It reaches even a sender that
-// cannot be called back. Nodes of 0.5 do not send it.
+// cannot be called back.
 inline constexpr char kHasClusterTrailer[] = "gyre-has-cluster";
 
 // Threads: thread-safe.

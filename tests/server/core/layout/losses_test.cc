@@ -27,7 +27,7 @@ Layouts Active(Layout layout) { return {.view = *MakeView(std::move(layout))}; }
 
 ClusterStatistics OnlyUp(std::initializer_list<NodeId> nodes) {
   ClusterStatistics statistics;
-  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.5.0"};
+  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.6.0"};
   return statistics;
 }
 

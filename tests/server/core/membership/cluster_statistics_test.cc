@@ -16,7 +16,7 @@ struct CutLinks : testing::Test {
   static constexpr Sight kOnlyHeard = {.suspected = false};
   CutLinks() {
     for (const NodeId node : {a, b, c}) {
-      known[node].facts.version = "0.5.0";
+      known[node].facts.version = "0.6.0";
       sights[node] = {.up = true, .suspected = false};
     }
   }

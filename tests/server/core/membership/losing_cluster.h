@@ -27,7 +27,7 @@ bool Is(const control::Message& message) {
 
 struct Losing : Moving {
   explicit Losing(int strangers = 1, int members = 3) : Moving(strangers, members) {
-    for (int i = 0; i < size(); ++i) Runs(i, "0.5.0");
+    for (int i = 0; i < size(); ++i) Runs(i, "0.6.0");
   }
   void Runs(int i, const std::string& version) {
     (*this)[i].SetFacts({.version = version});
@@ -36,7 +36,7 @@ struct Losing : Moving {
   void Restart(int i) {
     if (up(i)) Crash(i);
     Start(i);
-    (*this)[i].SetFacts({.version = "0.5.0"});
+    (*this)[i].SetFacts({.version = "0.6.0"});
   }
   // And the others have noticed.
   void Die(std::initializer_list<int> nodes) {
