@@ -8,7 +8,7 @@
 #include "client/cli/run.h"
 #include "proto/grpc_log.h"
 #include "proto/support/standard_files.h"
-#include "proto/support/tls/openssl_exit.h"
+#include "proto/support/tls/openssl_preinit.h"
 
 // jemalloc's settings, read by it at start: large pages, for page faults are dear on virtual machines.
 extern "C" const char* malloc_conf;
@@ -16,7 +16,6 @@ const char* malloc_conf = "thp:always,narenas:4";
 
 int main(int argc, char** argv) {
   if (argc > 3 && std::string_view(argv[0]) == gyre::cli::kGuardName) gyre::cli::RunGuard(argv + 1);
-  gyre::SkipEarlierExitHandlers();
   gyre::cli::UseCharacterSet();
   gyre::RedirectGrpcLog([](std::string_view) {});  // errors are told once, by the command
   // Abseil looks for deadlocks at every lock in builds with asserts; ours keep these, but the search is for

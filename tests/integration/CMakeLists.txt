@@ -68,6 +68,10 @@ add_library(failing_accept MODULE programs/failing_accept.cc)
 # Kills a command at a chosen step, for backup_faults_test.py.
 add_library(killed_at MODULE programs/killed_at.cc)
 
+# Tells the state of OpenSSL at a program's end, for security_test.py.
+add_library(openssl_at_exit MODULE programs/openssl_at_exit.cc)
+target_link_libraries(openssl_at_exit PRIVATE OpenSSL::Crypto)
+
 # Steps the wall clock of a process, for tests/harness/wall_clocks.py.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT GYRE_SANITIZE)
   add_library(clock_offset MODULE ../campaign/clock_offset.cc)
@@ -89,7 +93,7 @@ foreach(test ${tests})
     gyre_test_load(integration_${name} 3)
   endif()
   if(subject IN_LIST basic)
-    gyre_basic_test(integration_${name} gyred gyre integration_stubs sdk_contract)
+    gyre_basic_test(integration_${name} gyred gyre integration_stubs sdk_contract openssl_at_exit)
   endif()
 endforeach()
 set_tests_properties(integration_backup_test integration_documents_test integration_embedded_test integration_moves_test

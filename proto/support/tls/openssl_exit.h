@@ -6,13 +6,8 @@
 
 namespace gyre {
 
-// For the SDK: disables that handler. It has no effect if the process has already used OpenSSL. It may be
-// called repeatedly, from any thread.
+// Disables that handler. It has no effect if the process has already used OpenSSL. It may be called
+// repeatedly, from any thread. Our programs call it through openssl_preinit.h.
 void SkipOpenSslCleanupAtExit();
-
-// For our programs, in which cpp-httplib initialises OpenSSL before `main`. Call it once, at the start of
-// `main`. An exit then runs only the handlers and destructors that are registered after this call, and
-// flushes the C streams. It does nothing under AddressSanitizer, whose leak check is an earlier handler.
-void SkipEarlierExitHandlers();
 
 }  // namespace gyre

@@ -268,14 +268,14 @@ class WhoMayWhat(SecureTest):
 
 
 class Exiting(unittest.TestCase):
-    def test_libraries_are_not_torn_down_under_the_threads_of_grpc(self):
-        """The dynamic linker's exit handler is registered before main, like OpenSSL's, and can be traced."""
+    def test_exit_handlers_run_but_openssl_registers_none(self):
+        """The dynamic linker reports its own exit handler. Sanitizers and profilers report from such handlers, too."""
+        preload = os.path.join(os.path.dirname(GYRE), "tests", "integration", "libopenssl_at_exit.so")
         for program in (GYRE, GYRED):
-            result = run([program, "--version"], environment={"LD_DEBUG": "files"})
+            result = run([program, "--version"], environment={"LD_DEBUG": "files", "LD_PRELOAD": preload})
             self.assertEqual(result.code, 0, program)
-            self.assertRegex(result.stdout, rb"\d+\.\d+\.\d+", program)
-            self.assertIn("calling init", result.stderr, program)
-            self.assertNotIn("calling fini", result.stderr, program)
+            self.assertIn("calling fini", result.stderr, program)
+            self.assertIn("OpenSSL is usable", result.stderr, program)
 
 
 class Strangers(SecureTest):

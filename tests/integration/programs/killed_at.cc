@@ -13,14 +13,11 @@ namespace {
 
 std::atomic<long> steps_so_far = 0;
 
-void TellSteps() { std::fprintf(stderr, "%ld\n", steps_so_far.load()); }
-
 void CountTowardsKill() {
-  const long step = ++steps_so_far;
-  // gyre skips the exit handlers that were registered before main, and a library's destructors.
-  if (step == 1 && std::atexit(TellSteps) != 0) std::abort();
-  if (step == std::strtol(std::getenv("KILLED_AT"), nullptr, 10)) kill(getpid(), SIGKILL);
+  if (++steps_so_far == std::strtol(std::getenv("KILLED_AT"), nullptr, 10)) kill(getpid(), SIGKILL);
 }
+
+[[gnu::destructor]] void TellSteps() { std::fprintf(stderr, "%ld\n", steps_so_far.load()); }
 
 }  // namespace
 

@@ -1,0 +1,15 @@
+// Disables OpenSSL's exit handler (openssl_exit.h) in a program that includes this file beside its `main`.
+//
+// A call from `main` would come too late, because a constructor in cpp-httplib's shared library initialises
+// OpenSSL. The dynamic linker runs `.preinit_array` before any such constructor. Only an executable may have
+// that section. All other exit handlers still run, and sanitizers and profilers report from them.
+#pragma once
+
+#include "proto/support/tls/openssl_exit.h"
+
+namespace gyre {
+
+[[gnu::used,
+  gnu::section(".preinit_array")]] static void (*skip_openssl_cleanup)() = SkipOpenSslCleanupAtExit;
+
+}  // namespace gyre
