@@ -31,7 +31,7 @@ ActorClock::ActorClock(uint64_t node, std::optional<ActorState> persisted) : nod
   if (!persisted) return;
   durable_ = *persisted;
   durable_.clean = false;
-  retire_pending_ = !persisted->clean;
+  retire_pending_ = after_crash_ = !persisted->clean;
   last_ = persisted->leased_counter == 0 ? 0 : persisted->leased_counter - 1;
 }
 
@@ -66,6 +66,8 @@ void ActorClock::NoteCounter(uint64_t counter) {
 // Counters may be one drift ahead, and the lease adds to that. The margin keeps small corrections of the time
 // from costing an incarnation each.
 void ActorClock::RewindIfAhead(uint64_t wall_ms, uint64_t drift_ms) {
+  if (std::exchange(after_crash_, false) && last_ < CounterOfMillis(wall_ms + kLeaseMillis + 1))
+    last_ = std::min(last_, CounterOfMillis(wall_ms));
   const uint64_t far = CounterOfMillis(wall_ms + 2 * (drift_ms + kLeaseMillis));
   if (last_ <= far && durable_.leased_counter <= std::max(far, before_rewind_ + 1)) return;
   before_rewind_ = std::max(before_rewind_, last_);

@@ -1,8 +1,13 @@
 // The clock that mints dots: a hybrid logical clock under a lease, and the life of its actor.
 //
 // It is told the time; it owns no clock. The counters of an actor rise strictly: a lease (an upper bound) is
-// made durable before any counter below it is used, and a start begins above the last lease. An actor whose
-// node may lack something it minted is retired: the next mint uses a new incarnation, durable before use.
+// made durable before any counter below it is used. An actor whose node may lack something it minted is
+// retired: the next mint uses a new incarnation, durable before use.
+//
+// After a crash, the lease can still be up to a second ahead. Counters from there would win against later
+// writes of other nodes. So the new incarnation begins at the time of day. It begins above the lease only if
+// that is further ahead, because then the clock is behind counters that this node has used. Neither case
+// waits.
 //
 // A wrong clock leaves counters in the future. Two rules keep them from spreading:
 // - If the own counters are far ahead, the actor is retired, and its successor begins at the time of day.
@@ -51,7 +56,8 @@ class ActorClock {
   // The second actor mints if `floor` is more than `drift_ms` ahead.
   // REQUIRES: floor < kCounterMax.
   std::optional<Dot> Mint(uint64_t wall_ms, uint64_t floor, uint64_t drift_ms);
-  // Retires the actor if its counters or its lease are far ahead of `wall_ms`. Mint does that, too.
+  // Retires the actor if its counters or its lease are far ahead of `wall_ms`. The first call after a crash
+  // also gives back the unused part of the lease. Mint does both, too.
   void RewindIfAhead(uint64_t wall_ms, uint64_t drift_ms);
 
   // The highest counter that this node has minted or was told of. A restart keeps the first actor's.
@@ -87,7 +93,8 @@ class ActorClock {
   ActorState durable_;  // incarnation and lease that may be used
   bool usable_ = false;
   bool retire_pending_ = false;
-  bool rewinds_ = false;  // The next incarnation begins at the time of day.
+  bool after_crash_ = false;  // `last_` is only the bound that the lease gives.
+  bool rewinds_ = false;      // The next incarnation begins at the time of day.
   bool wants_second_ = false;
   bool has_second_ = false;
   uint64_t last_ = 0;           // the highest counter that followed the clock
