@@ -18,6 +18,7 @@
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
 #include "server/datadir/scrubber.h"
+#include "server/entry/pause_timer.h"
 #include "server/entry/share_timer.h"
 #include "server/keyspace_chores.h"
 #include "server/lane/answers.h"
@@ -161,6 +162,7 @@ class RunningNode : public Gyred {
       lanes_,
       calls_};
   Entry entry_{clock_, state_, admission_, calls_, counters_};
+  PauseTimer pause_timer_{clock_, entry_.pauses()};
   std::unique_ptr<Engine> engine_;
   Store store_;
   CommitThread disk_;

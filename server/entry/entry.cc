@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/core/base/overloaded.h"
+#include "server/core/coordinator/call_checks.h"
 #include "server/core/coordinator/call_errors.h"
 
 namespace gyre {
@@ -63,17 +64,46 @@ absl::Status Entry::Check(const Caller& caller, const Call& call) {
   return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
 }
 
+// A write with a timestamp limit is refused by that limit, and exactly. A linearizable write with a stamp
+// comes from a client that knows that it may be applied late, and that has not_after_ms to prevent it.
+Micros Entry::TimeLostInPauses(const Call& call, Micros now) const {
+  const auto of_write = [&](const auto& write) {
+    const Micros paused = write.timestamp_limit_ms == 0 ? pauses_.Recent(now) : Micros{};
+    if (paused == Micros{} || write.stamp_ms == 0) return paused;
+    const std::shared_ptr<const View> view = state_.view();
+    const KeyspaceSpec* const keyspace = view == nullptr ? nullptr : KeyspaceOfCall(*view, write.keyspace);
+    return keyspace != nullptr && keyspace->linearizable() ? Micros{} : paused;
+  };
+  if (const auto* const put = std::get_if<PutCall>(&call)) return of_write(*put);
+  if (const auto* const del = std::get_if<DeleteCall>(&call)) return of_write(*del);
+  return {};
+}
+
+// A caller without a timeout is still waiting.
+absl::Status Entry::DeductPauses(Request& request, Micros now) const {
+  if (request.timeout_ms <= 0) return absl::OkStatus();
+  const int64_t lost_ms = TimeLostInPauses(*request.call, now).value / 1000;
+  if (lost_ms < request.timeout_ms) {
+    request.timeout_ms -= lost_ms;
+    return absl::OkStatus();
+  }
+  return absl::UnavailableError("this node was just paused for " + std::to_string(lost_ms) +
+                                " ms, so the write's deadline may have passed; nothing was changed. Ask "
+                                "another node, or try again in a second");
+}
+
 void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
+  const Micros now = clock_.Read().steady;
   for (Request& request : requests) {
-    if (request.call.ok()) {
-      if (absl::Status status = Check(caller, *request.call); !status.ok()) request.call = std::move(status);
-    }
+    if (!request.call.ok()) continue;
+    absl::Status status = Check(caller, *request.call);
+    if (status.ok()) status = DeductPauses(request, now);
+    if (!status.ok()) request.call = std::move(status);
   }
   const std::vector<Shares::Charge> charges = shares_.Price(caller.name, requests);
   const std::optional<uint32_t> first = expect(charges);
   if (!first) return shares_.Withdraw(charges);
 
-  const Micros now = clock_.Read().steady;
   std::vector<Input> calls;
   calls.reserve(requests.size());
   std::vector<size_t> costs;

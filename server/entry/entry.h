@@ -11,6 +11,7 @@
 
 #include "server/entry/admission.h"
 #include "server/entry/calls.h"
+#include "server/entry/pause_meter.h"
 #include "server/entry/rpc_counters.h"
 #include "server/entry/shares.h"
 #include "server/lane/cluster_state.h"
@@ -50,7 +51,12 @@ class Entry {
   // Refuses calls that have waited too long for memory. To be called some times a second.
   void Tick();
 
+  // The part of its timeout that a call which is read now may have spent in the sockets of this paused node.
+  // It is zero for a call that does no harm when it begins late.
+  Micros TimeLostInPauses(const Call& call, Micros now) const;
+
   Shares& shares() { return shares_; }
+  PauseMeter& pauses() { return pauses_; }
 
   // How far the node's stop has got.
   enum class Stage : uint8_t {
@@ -65,6 +71,7 @@ class Entry {
 
  private:
   absl::Status Check(const Caller& caller, const Call& call);
+  absl::Status DeductPauses(Request& request, Micros now) const;
 
   Clock& clock_;
   const ClusterState& state_;
@@ -72,6 +79,7 @@ class Entry {
   Calls& calls_;
   RpcCounters& counters_;
   Shares shares_{clock_, state_, admission_, calls_};
+  PauseMeter pauses_;
   std::atomic<Stage> stage_ = Stage::kServing;
 };
 

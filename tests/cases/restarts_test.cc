@@ -101,5 +101,23 @@ TEST_F(Restarting, ARetryFromTheFutureReplacesNothing) {
   EXPECT_EQ(cluster.Values(0, "k"), (Texts{"old", "retry"}));
 }
 
+// Under last-write-wins, such a timestamp would hide a later put of another coordinator.
+TEST_F(Restarting, AQuickRestartGivesNoTimestampFromTheFuture) {
+  cluster.Put(0, {.key = "other"});
+  cluster.Kill(0);
+  cluster.Run(Millis(50));
+  cluster.Start(0);
+  cluster.Run(Millis(100));
+  cluster.Put(0, {.key = "k", .w = kAll});
+  EXPECT_LE(MillisOfCounter(cluster.OnDisk(0, "k").versions.at(0).dot.counter), NowMs());
+}
+
+TEST_F(Restarting, APutThatHasWaitedBeyondItsDeadlineIsNotBegun) {
+  cluster.Put(0, {.key = "k", .value = "old", .w = kAll});
+  const CallResult late = cluster.Ask(0, PutCall{.key = "k", .value = "abandoned"}, Millis(-1));
+  EXPECT_EQ(late.status.code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(cluster.Values(1, "k"), Texts{"old"});
+}
+
 }  // namespace
 }  // namespace gyre::cases

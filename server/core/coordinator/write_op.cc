@@ -63,6 +63,8 @@ WriteOp::WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& reque
 
 void WriteOp::Run(const Turn& turn) {
   assert(stage_ == Stage::kPreparing);
+  // After a pause of this node, the write's inputs come before its alarm.
+  if (turn.now.steady >= deadline_) return TimeOut(turn);
   if (absl::Status status = local_.CheckWritable(turn); !status.ok()) return Refuse(turn, status);
 
   WriteBase base;

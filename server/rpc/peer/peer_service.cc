@@ -165,6 +165,8 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     for (v1::PeerMessage& wire : *frame_->mutable_messages()) {
       absl::StatusOr<Message> message = ToMessage(std::move(wire));
       if (message.ok()) {
+        if (auto* const forward = std::get_if<peer::Forward>(&message->body))
+          forward->timeout = forward->timeout - backend_.entry.TimeLostInPauses(forward->call, now);
         inputs.push_back(FromPeer{from_, LayoutOf(*frame_), *std::move(message), now});
         ++received;
       } else {

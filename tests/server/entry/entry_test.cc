@@ -129,5 +129,25 @@ TEST_F(EntryTest, NothingIsSubmittedForAWaiterThatHasEnded) {
   EXPECT_TRUE(std::get<GetResult>(Ask({{Get()}}).at(0).result).values.empty());
 }
 
+TEST_F(EntryTest, APauseCountsAgainstTheTimeoutsOfWrites) {
+  entry_.pauses().Tick(clock_.Read().steady - Seconds(60));
+  entry_.pauses().Tick(clock_.Read().steady);
+  const ReplicaCount one = {ReplicaCount::How::kOne};
+  const auto code = [&](Call call, int64_t timeout_ms) {
+    return Ask({{std::move(call), timeout_ms}}).at(0).status.code();
+  };
+  using enum absl::StatusCode;
+  EXPECT_EQ(code(Put("long"), 120'000), kOk);
+  EXPECT_EQ(code(Put("no deadline"), 0), kOk);
+  EXPECT_EQ(
+      code(PutCall{.key = "cart", .value = "limited", .w = one, .timestamp_limit_ms = UINT64_MAX}, 30'000),
+      kOk);
+  EXPECT_EQ(code(Put("abandoned"), 30'000), kUnavailable);
+  EXPECT_EQ(code(DeleteCall{.key = "cart", .w = one}, 30'000), kUnavailable);
+  const CallResult got = Ask({{Get(), 30'000}}).at(0);
+  ASSERT_EQ(got.status, absl::OkStatus());
+  EXPECT_EQ(std::get<GetResult>(got.result).values.at(0).value, "limited");
+}
+
 }  // namespace
 }  // namespace gyre
