@@ -224,6 +224,19 @@ bool Node::OwesOthers() const {
   return !handoff_.counted() || !replica_.holds_no_hints() || coordinator_.AnyBefore(adopted_before_);
 }
 
+// Suppose that this node has coordinated `milk` as a fallback for A, so that only its hint for A holds the
+// value. Once A is no replica of the key, this node's writes no longer look at that hint (LocalCopy). Under
+// the same incarnation, their version vectors would supersede `milk` unseen. So while this returns true, a
+// change of the replicas needs a new incarnation.
+bool Node::MayHoldWritesInHints() const { return !handoff_.counted() || !replica_.holds_no_data_hints(); }
+
+// The next start may find other replicas, and cannot tell that they have changed.
+ActorState Node::CleanState() const {
+  ActorClock clock = replica_.clock();
+  if (MayHoldWritesInHints()) clock.Retire();
+  return clock.CleanState();
+}
+
 void Node::NoticeStrays() {
   const bool member = layouts_.HasMember(config_.self);
   const bool none_left = !layouts_.moving() && dropper_.done();
@@ -424,6 +437,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   catch_up_.LayoutsChanged(turn);
   parting_.LayoutsChanged(turn);
   feed_.LayoutsChanged(turn);
+  if (others && !first && MayHoldWritesInHints()) replica_.clock().Retire();
   if (others && !first) coordinator_.LayoutsChanged(turn);
   for (FromPeer& input : std::exchange(ahead_, {})) Step(now, std::move(input), out);
 }

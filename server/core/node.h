@@ -56,7 +56,7 @@ class Node {
   size_t timers() const { return coordinator_.timers(); }  // some of calls that ended
   const NodeLimits& limits() const { return config_.limits; }
   // To be made durable after a drain: nothing is minted any more.
-  ActorState CleanState() const { return replica_.clock().CleanState(); }
+  ActorState CleanState() const;
   // Well-formed nonsense.
   uint64_t peer_messages_refused() const {
     return replica_.stores_refused() + coordinator_.forwards_refused();
@@ -115,6 +115,7 @@ class Node {
 
   absl::Status ServesClients() const;
   bool OwesOthers() const;
+  bool MayHoldWritesInHints() const;
   Turn TurnAt(Now reading, Outbox& out);
   bool Hears(const Turn& turn, const FromPeer& input);
   void StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Micros deadline);

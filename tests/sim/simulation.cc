@@ -340,7 +340,9 @@ void Batch::Add(const Batch& other) {
 std::string Batch::Emptiness() const {
   if (aftermath) {
     const bool raced = counts[static_cast<size_t>(Count::kRestoreRaces)] >= seeds;
-    return raced ? "" : "too little happened: few keys were both restored and written";
+    if (!raced) return "too little happened: few keys were both restored and written";
+    const bool met = counts[static_cast<size_t>(Count::kFallbackSiblings)] >= seeds;
+    return met ? "" : "too little happened: few values of fallbacks got a sibling";
   }
   for (size_t i = 0; i < counts.size(); ++i) {
     if (!MustComeUp(*this, static_cast<Count>(i))) continue;

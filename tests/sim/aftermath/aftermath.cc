@@ -19,11 +19,14 @@ Layout AftermathLayout(int nodes) {
 }  // namespace
 
 Report PlayAftermath(const Options& options) {
-  constexpr void (*kSituations[])(CalmCluster&) = {PlayClockStep, PlayRestore, PlaySlowLink};
+  constexpr void (*kSituations[])(CalmCluster&) = {PlayClockStep, PlayRestore, PlaySlowLink,
+                                                   PlayFormerFallback};
   constexpr int kSizes[] = {3, 1, 3, 5, 2, 3, 4};
   const auto play = kSituations[options.seed % std::size(kSituations)];
-  const int nodes = options.nodes != 0 ? options.nodes : kSizes[options.seed % std::size(kSizes)];
-  CalmCluster cluster(AftermathLayout(play == PlaySlowLink ? 3 : nodes), options.seed, options.trace);
+  int nodes = options.nodes != 0 ? options.nodes : kSizes[options.seed % std::size(kSizes)];
+  if (play == PlaySlowLink) nodes = 3;
+  if (play == PlayFormerFallback) nodes = 5;
+  CalmCluster cluster(AftermathLayout(nodes), options.seed, options.trace);
   World& world = cluster.world();
   cluster.Run(world.random().Between(Seconds(3), Seconds(25)));
   play(cluster);

@@ -10,7 +10,7 @@
 
 namespace gyre::sim {
 
-// The seeds take turns among the three situations below.
+// The seeds take turns among the four situations below.
 Report PlayAftermath(const Options& options);
 
 // The cluster has the keyspaces "default" (siblings), "lww" and "locks" with N up to 3, and "single", where
@@ -18,6 +18,7 @@ Report PlayAftermath(const Options& options);
 void PlayClockStep(CalmCluster& cluster);
 void PlayRestore(CalmCluster& cluster);
 void PlaySlowLink(CalmCluster& cluster);
+void PlayFormerFallback(CalmCluster& cluster);  // REQUIRES: five nodes.
 
 // What all replicas together hold. A get that fails is a violation.
 GetResult GetFromAll(CalmCluster& cluster, const std::string& keyspace, const std::string& key);

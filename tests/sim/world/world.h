@@ -73,6 +73,7 @@ enum class Count : uint8_t {
   kWatchedKeysLost,
   // Only in aftermaths, from here on.
   kRestoreRaces,
+  kFallbackSiblings,
   kKilobytesLacked,
   kKilobytesCarried,
   // Only with sets.
@@ -146,6 +147,7 @@ inline constexpr std::array kCountNames = {"ok",
                                            "watched keys compared",
                                            "of them excused by a lost write",
                                            "keys both restored and written",
+                                           "values of fallbacks that got a sibling",
                                            "kB lacked behind slow links",
                                            "kB carried for them",
                                            "members of sets found present",
