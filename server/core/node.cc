@@ -295,6 +295,7 @@ void Node::Expect(std::span<const Input> inputs) {
 void Node::Tick(Now now, Outbox& out) {
   const Turn turn = TurnAt(now, out);
   replica_.rows().Evict();
+  replica_.expected_hints().OnTick(now.steady);
   if (!draining_) replica_.PersistClock(turn);
   const size_t replies = out.replies.size();
   coordinator_.Tick(turn);
@@ -342,6 +343,7 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
         turn, {request.asked_by, request.layout, {request.op, std::move(request.page)}, request.arrived});
   }
   read.reply.cut = request.cut;
+  read.reply.expects_hints = request.expects_hints;
   switch (request.use) {
     case PageRequest::Use::kFetch:
       replica_.NoteTime(turn, {request.asked_by, request.op}, SlowRow::Work::kPage, request.page.after,

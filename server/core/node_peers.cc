@@ -134,6 +134,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                  [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
                  [&](peer::CutState& state) {
                    restarts_.Heard(turn, from, op, state, coordinator_.next_op(), up_);
+                   replica_.expected_hints().OnHeartbeat(turn, from, state.owes_hints);
                    stable_cut_.Receive(turn, from, input.layout.fence, op, state);
                    catch_up_.HeardOfEpoch(from, input.layout.epoch);
                  },
@@ -150,6 +151,7 @@ void Node::StepPeerUp(const Turn& turn, NodeId node) {
   if (layouts_.GaveUp(node)) return;
   up_.insert(node);
   exchange_.Wake(turn);  // it may have missed something
+  replica_.expected_hints().OnPeerUp(turn);
   handoff_.PeerUp(turn, node);
   stable_cut_.PeerUp(turn, node);
   catch_up_.PeerUp(turn, node);
@@ -160,6 +162,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   const bool was_stopping = restarts_.PeerLost(node);
   if (up_.erase(node) == 0 && !was_stopping) return;
   links_.Broken(node);
+  replica_.expected_hints().OnPeerLost(turn, node);
   stable_cut_.PeerLost(node);
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);

@@ -1,9 +1,16 @@
 // A Fanout asks the replicas of one set until enough have answered, and no more of them than it must.
 //
 // It is a part of an operation. It decides whom to ask, and the caller's function `ask` sends the message.
+//
+// After an outage, a quorum may consist only of replicas that still expect hints (replica/expected_hints.h).
+// The read is then *extended*: it asks all other replicas, and stays pending until one answers that expects
+// no hints, until all have answered or failed, or for a bounded time. So a replica that hangs does not make
+// the read fail.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <tuple>
 #include <utility>
 
@@ -19,6 +26,13 @@ class Fanout {
   Fanout() = default;
   // REQUIRES: 1 <= need <= replicas.size().
   Fanout(const ReplicaSet& replicas, int need) : replicas_(replicas), quorum_(replicas.size(), need) {}
+
+  // Permits an extension for a quarter of the time to `deadline`, and for a second at most. It has no effect
+  // on a read from less than a majority, which promises no recent value.
+  void AllowExtension(Micros now, Micros deadline) {
+    if (2 * quorum_.need() > replicas_.size())
+      extend_until_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
+  }
 
   // Asks as many replicas as must answer, in AskNext's order. Replicas that are down count as failed at once.
   void Start(const Turn& turn, auto ask) {
@@ -59,12 +73,33 @@ class Fanout {
 
   // The replica in `slot` has answered. If that meets the quorum, those still outstanding are noted as slow.
   Verdict Yes(const Turn& turn, int slot) {
+    extend_until_.reset();
     if (quorum_.Yes(slot) == Verdict::kMet) {
       for (int other = 0; other < replicas_.size(); ++other) {
         if (Waits(other)) turn.laggards.Add(replicas_[other], turn.now.steady);
       }
     }
     return verdict();
+  }
+
+  // As Yes, but the replica expects hints. Afterwards, the caller must set an alarm for extended_until().
+  Verdict YesButStale(const Turn& turn, int slot, auto ask) {
+    if (!extend_until_) return Yes(turn, slot);
+    quorum_.Yes(slot);
+    for (int i = 0; extended_until() && i < replicas_.size(); ++i) AskNext(turn, ask);
+    return verdict();
+  }
+
+  // Set while the quorum is met, and the read is pending only because it is extended.
+  std::optional<Micros> extended_until() const {
+    const bool extended = extend_until_ && quorum_.verdict() == Verdict::kMet && !quorum_.all_answered();
+    return extended ? extend_until_ : std::nullopt;
+  }
+  // For alarms. Returns true if the extension has now run out, so that the verdict is kMet.
+  bool EndExtensionIfDue(Micros now) {
+    if (!extended_until() || now < *extend_until_) return false;
+    extend_until_.reset();
+    return true;
   }
 
   // The replica in `slot` was asked and failed; the next one makes up for it.
@@ -79,7 +114,8 @@ class Fanout {
     const int slot = replicas_.SlotOf(node);
     if (slot < 0 || quorum_.Answered(slot)) return verdict();
     if (Asked(slot)) return Failed(turn, slot, ask);
-    return quorum_.No(slot);
+    quorum_.No(slot);
+    return verdict();
   }
 
   // A replica that was asked has not answered.
@@ -90,7 +126,7 @@ class Fanout {
     return false;
   }
 
-  Verdict verdict() const { return quorum_.verdict(); }
+  Verdict verdict() const { return extended_until() ? Verdict::kPending : quorum_.verdict(); }
   const Quorum& quorum() const { return quorum_; }
   const ReplicaSet& replicas() const { return replicas_; }
 
@@ -108,6 +144,7 @@ class Fanout {
   ReplicaSet replicas_;
   Quorum quorum_;
   Quorum::Slots asked_ = 0;
+  std::optional<Micros> extend_until_;  // Unset if the read may not be extended, or no longer needs to be.
 };
 
 }  // namespace gyre

@@ -47,7 +47,9 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
   }
   records_[static_cast<size_t>(slot)] = {std::move(reply.record), reply.cut};
   good_ |= 1u << slot;
-  return fanout_.Yes(turn, slot);
+  // A fallback holds only the writes that it has acknowledged itself.
+  const bool stale = reply.expects_hints || fanout_.replicas().hint_for(slot);
+  return stale ? fanout_.YesButStale(turn, slot, Ask(turn, op)) : fanout_.Yes(turn, slot);
 }
 
 absl::StatusOr<CutRecord> Gather::Merged(ConflictRule rule) const {

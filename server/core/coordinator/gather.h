@@ -40,6 +40,7 @@ class Gather {
   Recall recall() const { return recall_; }
 
   const Fanout& fanout() const { return fanout_; }
+  Fanout& fanout() { return fanout_; }
   size_t bytes() const;  // of all answers so far
   const std::string& row_key() const { return row_key_; }
 

@@ -24,6 +24,15 @@ bool WritesMayBeAheadOfClock(const Turn& turn, const OpEnv& env, const Record& l
   return clock_may_be_behind || newest > CounterOfMillis(turn.time_ms + env.limits.drift_ms);
 }
 
+// A write that gets its timestamp after its timestamp limit is refused, however long its deadline is.
+Micros LastMomentToBegin(const Turn& turn, const WriteRequest& request, Micros deadline) {
+  const uint64_t limit_ms =
+      std::visit([](const auto& each) { return each.timestamp_limit_ms; }, request.call);
+  const auto left_ms = static_cast<uint64_t>((deadline - turn.now.steady).value / 1000);
+  if (limit_ms == 0 || limit_ms >= turn.time_ms + left_ms) return deadline;
+  return turn.now.steady + Millis(static_cast<int64_t>(limit_ms - std::min(limit_ms, turn.time_ms)));
+}
+
 Gather GatherFor(const Turn& turn, const WriteRequest& request, std::string_view region) {
   const WriteId retried = request.is_retry() ? request.put()->write_id : WriteId{};
   const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
@@ -62,7 +71,8 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
 
 PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& request, std::string_view region,
                  PreReadReason reason, Micros deadline)
-    : op_(op),
+    : ops_(env.ops),
+      op_(op),
       request_(request),
       view_(turn.reads()),
       mint_floor_(env.replica.holdings().mint_floor()),
@@ -72,7 +82,9 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
     skip_at_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
     env.ops.SetAlarm(*skip_at_, op);
   }
-  const Fanout& fanout = gather_.fanout();
+  Fanout& fanout = gather_.fanout();
+  if (reason == PreReadReason::kDeleteWithoutContext || reason == PreReadReason::kKeepsExpiry)
+    fanout.AllowExtension(now, LastMomentToBegin(turn, request, deadline));
   gather_.Start(turn, op, env.replica.cuts());
   for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
   // A put is usually retried because a replica hangs, and it has little time left for a hedged request.
@@ -82,9 +94,11 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
 
 void PreRead::OnReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
   gather_.Answer(turn, op_, from, std::move(reply));
+  if (const std::optional<Micros> until = gather_.fanout().extended_until()) ops_.SetAlarm(*until, op_);
 }
 
 void PreRead::OnAlarm(const Turn& turn) {
+  if (gather_.fanout().EndExtensionIfDue(turn.now.steady)) return;
   timed_out_ = skip_at_ && turn.now.steady >= *skip_at_;
   if (!timed_out_) gather_.AskNext(turn, op_);  // a hedged request
 }

@@ -40,8 +40,9 @@ struct PreReadResult {
   uint64_t mint_floor = 0;     // For a restore: Holdings::mint_floor from before the read.
 };
 
-// A part of WriteOp. It reads a majority of the quorum group. For a restore it reads every replica that is
-// up, because a write with W = 1 may be on any of them. It does no read repair, as the write replicates the
+// A part of WriteOp. It reads a majority of the quorum group. Before a delete, it consults the other replicas
+// too if that majority still expects hints (fanout.h). For a restore it reads every replica that is up,
+// because a write with W = 1 may be on any of them. It does no read repair, as the write replicates the
 // merge.
 class PreRead {
  public:
@@ -66,6 +67,7 @@ class PreRead {
   // A best-effort read has failed or timed out, and the write continues without it.
   bool skipped() const { return timed_out_ || (skip_at_ && gather_.fanout().verdict() == Verdict::kLost); }
 
+  OpTable& ops_;
   const OpId op_;
   const WriteRequest& request_;
   const std::shared_ptr<const View> view_;  // The layout that served reads at the start.

@@ -74,6 +74,7 @@ void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, 
   const Micros alarm = can_hedge ? std::min(turn.now.steady + setup.latency.p95(), deadline) : deadline;
   ReadOp& op =
       env.ops.Add<ReadOp>(env.ops.NewId(), alarm, env, origin, turn, std::move(call), std::move(setup));
+  op.gather_.fanout().AllowExtension(turn.now.steady, deadline);
   op.gather_.Start(turn, op.id(), env.replica.cuts());
   op.CheckQuorum(turn);  // Too many replicas may be down.
 }
@@ -103,6 +104,7 @@ void ReadOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& repl
       return Fail(turn, TooManyAnswersHeld(env().answer_bytes));
   }
   gather_.Answer(turn, id(), from, std::move(reply));
+  if (const std::optional<Micros> until = gather_.fanout().extended_until()) SetAlarm(*until);
   CheckQuorum(turn);
 }
 
@@ -161,6 +163,8 @@ void ReadOp::RepairAndEnd(const Turn& turn, const absl::StatusOr<CutRecord>& mer
 void ReadOp::StopLingering(const Turn& turn) { RepairAndEnd(turn, gather_.Merged(keyspace_.conflict)); }
 
 void ReadOp::OnAlarm(const Turn& turn) {
+  if (stage_ == Stage::kReading && gather_.fanout().EndExtensionIfDue(turn.now.steady))
+    return CheckQuorum(turn);
   if (turn.now.steady < deadline_) {
     if (stage_ == Stage::kAwaitingRestart) return Restart(turn);
     if (stage_ == Stage::kReading) gather_.AskNext(turn, id());  // the hedged request

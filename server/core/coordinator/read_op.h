@@ -4,7 +4,8 @@
 //
 //   1. It asks R replicas (sloppy_quorum.h). It asks one more for each that fails, and one more if the read
 //      takes longer than 95 % of recent reads. The latter is a *hedged* request.
-//   2. With R answers, it merges their records and replies to the client.
+//   2. With R answers, it merges their records and replies to the client. If all of them come from replicas
+//      that still expect hints, it first consults the others (fanout.h).
 //   3. It lingers (op_table.h) for outstanding answers. Then it sends the merged record to each primary
 //      replica that answered with a different one. This is *read repair*.
 //

@@ -31,7 +31,8 @@ Verdict ScanMerge::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPag
   if (reply.code != absl::StatusCode::kOk || stuck || strays)
     return fanout_.Failed(turn, slot, Ask(turn, op));
   pages_.push_back(std::move(reply));
-  return fanout_.Yes(turn, slot);
+  const bool stale = pages_.back().expects_hints;
+  return stale ? fanout_.YesButStale(turn, slot, Ask(turn, op)) : fanout_.Yes(turn, slot);
 }
 
 std::pair<uint64_t, uint64_t> ScanMerge::cuts() const {

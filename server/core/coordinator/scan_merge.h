@@ -25,6 +25,7 @@ class ScanMerge {
   Verdict Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPageReply reply);
   Verdict Lost(const Turn& turn, OpId op, NodeId node);
   const Fanout& fanout() const { return fanout_; }
+  Fanout& fanout() { return fanout_; }
   const peer::FetchPage& page() const { return page_; }
 
   // The lowest and the highest cut of the pages. REQUIRES: one has come.

@@ -64,7 +64,11 @@ void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Prog
   const Micros deadline = DeadlineOfBatch(scan);
   ScanOp& op = env.ops.Add<ScanOp>(id, deadline, env, origin, std::move(scan), std::move(ranges));
   op.SetAlarm(turn.now.steady + kScanHedgeDelay);
-  for (Range& range : op.ranges_) range.merge.Start(turn, range.id);
+  for (Range& range : op.ranges_) {
+    // Linearizable writes use no fallbacks, so every majority has them.
+    if (!keyspace.linearizable()) range.merge.fanout().AllowExtension(turn.now.steady, op.scan_.deadline);
+    range.merge.Start(turn, range.id);
+  }
   op.AddFinishedRanges(turn);
 }
 
@@ -90,6 +94,7 @@ void ScanOp::OnFetchPageReply(const Turn& turn, NodeId from, OpId asked, peer::F
   const size_t limit = env().limits.answer_bytes / (scan_.page.begun() ? 4 : 1);
   if (!scan_.held.Take(bytes, limit)) return SendPageOrFail(turn, TooManyAnswersHeld(env().answer_bytes));
   range->merge.Answer(turn, asked, from, std::move(reply));
+  if (const std::optional<Micros> until = range->merge.fanout().extended_until()) SetAlarm(*until);
   AddFinishedRanges(turn);
 }
 
@@ -153,8 +158,10 @@ void ScanOp::OnAlarm(const Turn& turn) {
     return SendPageOrFail(turn, ReadTimedOut(ranges_.front().merge.fanout().quorum()));
   if (awaiting_restart_) return Restart(turn);
   for (Range& range : ranges_) {
+    range.merge.fanout().EndExtensionIfDue(turn.now.steady);
     if (range.merge.fanout().verdict() == Verdict::kPending) range.merge.AskNext(turn, range.id);
   }
+  AddFinishedRanges(turn);
 }
 
 void ScanOp::OnPeerLost(const Turn& turn, NodeId node) {

@@ -91,6 +91,8 @@ struct FetchReply {
   // With a write id (replica/recent_writes.h):
   bool replaced = false;   // the sender has stored that put, and holds its value no more
   uint64_t memory_ms = 0;  // How far back the sender knows all puts. At least 1.
+  // For any read:
+  bool expects_hints = false;  // The sender may have missed writes in an outage (replica/expected_hints.h).
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;
@@ -118,6 +120,7 @@ struct FetchPageReply {
   bool skipped = false;                  // something was passed over that cannot be read
   uint64_t cut = 0;                      // the stable cut under which it was read
   std::vector<uint32_t> contested = {};  // places in `rows`, ascending; see RegisterAcceptor::Contested
+  bool expects_hints = false;            // as in FetchReply
 };
 
 // Anti-entropy (exchange.h).
@@ -179,10 +182,10 @@ struct CutState {
   // For peer_clocks.h; zero: none.
   Micros steady = {};  // the sender's steady clock
   Micros echo = {};    // the receiver's, as it last told it, plus the time since that was heard
-  // For coordinator/restarts.h.
+  // For coordinator/restarts.h and replica/expected_hints.h.
   bool stopping = false;    // begin nothing more with the sender
   bool releases = false;    // the receiver stops, and no call of the sender needs it any more
-  bool owes_hints = false;  // to the receiver
+  bool owes_hints = false;  // to the receiver; also while the sender is still counting its hints
   uint64_t ahead = 0;       // The highest counter that it knows of, if that lies in the future.
   // The bounds of the time that the sender has checked, at the moment of `wall_ms`. Zero: it lends none.
   uint64_t checked_least_ms = 0;
@@ -291,6 +294,7 @@ struct PageRequest {
   LayoutMark layout = {};
   uint64_t cut = 0;
   uint64_t holdings = 0;
+  bool expects_hints = false;
 
   bool for_a_client() const { return use == Use::kFetch && !page.move; }
 };

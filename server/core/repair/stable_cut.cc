@@ -373,7 +373,7 @@ void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   if (const uint64_t newest = parts_.replica.clock().newest();
       newest > CounterOfMillis(turn.time_ms + drift_ms_))
     state.ahead = newest;
-  state.owes_hints = parts_.replica.hints().contains(node);
+  state.owes_hints = parts_.replica.hints().contains(node) || !parts_.handoff.counted();
   turn.Send(node, op, state);
 }
 

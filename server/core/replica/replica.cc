@@ -260,6 +260,7 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   }
   peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : holdings_.read_cut(key)};
   if (in_full_range) reply.cut = holdings_.cut_of_full_ranges();
+  reply.expects_hints = expected_hints_.any(turn.now.steady);
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
   answer(std::move(reply));
 }
@@ -305,6 +306,7 @@ void Replica::ReadPage(const Turn& turn, PageRequest request) const {
   request.cut = holdings_.read_cut(request.page.after, request.page.end);
   if (filling() && request.for_a_client()) request.cut = holdings_.cut_of_full_ranges();
   request.holdings = holdings_.changes();
+  request.expects_hints = request.for_a_client() && expected_hints_.any(turn.now.steady);
   turn.out.page_reads.push_back(std::move(request));
 }
 

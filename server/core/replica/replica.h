@@ -15,6 +15,7 @@
 #include "server/core/layout/key_span.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/replica/expected_hints.h"
 #include "server/core/replica/holdings.h"
 #include "server/core/replica/recent_writes.h"
 #include "server/core/replica/row_table.h"
@@ -151,6 +152,7 @@ class Replica {
   }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
+  ExpectedHints& expected_hints() { return expected_hints_; }
   SpanProbes& probes() { return probes_; }
   ActorClock& clock() { return clock_; }
   const ActorClock& clock() const { return clock_; }
@@ -195,6 +197,7 @@ class Replica {
   uint64_t commits_begun_ = 0;
   uint64_t commits_ended_ = 0;
   RowTable rows_;
+  ExpectedHints expected_hints_;
   SpanProbes probes_;
   RecentWrites recent_;
   ActorClock clock_;

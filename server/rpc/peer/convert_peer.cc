@@ -55,7 +55,8 @@ absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
                                 .complete = from.complete(),
                                 .skipped = from.skipped(),
                                 .cut = from.cut(),
-                                .contested = {from.contested().begin(), from.contested().end()}};
+                                .contested = {from.contested().begin(), from.contested().end()},
+                                .expects_hints = from.expects_hints()};
   if (!std::ranges::is_sorted(reply.contested)) return Refused("contested rows are not in order");
   if (absl::Status status = ToRows(*from.mutable_rows(), reply.rows); !status.ok()) return status;
   return reply;
@@ -164,8 +165,11 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     case v1::PeerMessage::kFetchReply: {
       v1::FetchReply& reply = *from.mutable_fetch_reply();
       message.body = peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
-                                      ToRecord(std::move(*reply.mutable_record())), reply.cut(),
-                                      reply.replaced(), reply.memory_ms()};
+                                      ToRecord(std::move(*reply.mutable_record())),
+                                      reply.cut(),
+                                      reply.replaced(),
+                                      reply.memory_ms(),
+                                      reply.expects_hints()};
       return message;
     }
     case v1::PeerMessage::kFetchPage: {

@@ -170,6 +170,7 @@ struct ToWire {
     reply.set_cut(from.cut);
     reply.set_replaced(from.replaced);
     reply.set_memory_ms(from.memory_ms);
+    reply.set_expects_hints(from.expects_hints);
   }
   void operator()(peer::FetchPage& from) const {
     v1::FetchPage& page = *to.mutable_fetch_page();
@@ -189,6 +190,7 @@ struct ToWire {
     reply.set_complete(from.complete);
     reply.set_skipped(from.skipped);
     reply.mutable_contested()->Add(from.contested.begin(), from.contested.end());
+    reply.set_expects_hints(from.expects_hints);
     reply.set_cut(from.cut);
     FromRows(from.rows, *reply.mutable_rows());
   }

@@ -132,7 +132,8 @@ Recovering: 3 of 3 nodes are up. Every key has a quorum.
 
 Under way: db-3 is catching up on missed writes.
   Other nodes have 1,100 hints left to deliver. Until then, reads with R = 1 can return older
-  values.
+  values. Other reads, and deletes, can miss a write that a fallback has acknowledged, mainly if the
+  replicas that have it do not answer.
   Wait for that before you restart another node:
       gyre cluster status --wait
 

@@ -27,7 +27,8 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
                                    .complete = i % 2 == 0,
                                    .skipped = i % 5 == 0,
                                    .cut = any(64),
-                                   .contested = std::vector<uint32_t>(any(2), 300)};
+                                   .contested = std::vector<uint32_t>(any(2), 300),
+                                   .expects_hints = i % 4 == 0};
       page.rows.resize(any(5));
       for (auto& row : page.rows)
         row = {std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v')};

@@ -1,0 +1,157 @@
+// Two replicas of some keys have missed a put, which the third and a fallback acknowledged. They are back,
+// but their hints are not.
+#include <algorithm>
+#include <gtest/gtest.h>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tests/cases/scripted_cluster.h"
+
+namespace gyre::cases {
+namespace {
+
+struct AfterOutage : testing::Test {
+  static constexpr size_t kCurrent = 2;  // Nodes 0 and 1 are the stale replicas.
+  static constexpr size_t kFallback = 3;
+
+  AfterOutage() {
+    for (int i = 0; keys.size() < 20; ++i) {
+      if (std::ranges::count(c.ReplicasOf(KeyOf(i)), kFallback) == 0) keys.push_back(KeyOf(i));
+    }
+    c.Run(Seconds(1));
+  }
+
+  static bool IsRepair(const Message& message) {
+    return !std::holds_alternative<peer::CutState>(message.body) && KindOf(message.op) != OpKind::kCall;
+  }
+
+  // The node that has the values answers last, and no repair brings them.
+  void MissPuts(bool crash) {
+    if (crash) {
+      for (const size_t node : {0u, 1u}) c.Kill(node);
+    } else {
+      c.Part({0, 1});
+    }
+    c.Run(Millis(100));
+    for (const std::string& key : keys) c.Put(kCurrent, {.key = key, .value = "ada"});
+    c.SetFilter([](size_t, size_t, const Message& message) { return !IsRepair(message); });
+    c.SetDelay([](size_t from, size_t, const Message&) { return Millis(from == kCurrent ? 200 : 1); });
+    if (crash) {
+      for (const size_t node : {0u, 1u}) c.Start(node);
+    } else {
+      c.Mend();
+    }
+    c.Run(Seconds(60));
+    ASSERT_TRUE(c.OnDisk(0, keys[0]).empty());
+    ASSERT_TRUE(c.OnDisk(1, keys[0]).empty());
+  }
+
+  void Repair() {
+    c.SetFilter(nullptr);
+    c.SetDelay(nullptr);
+    c.Quiesce();
+  }
+
+  void HangCurrentReplica() {
+    c.SetFilter(
+        [](size_t from, size_t, const Message& message) { return from != kCurrent && !IsRepair(message); });
+  }
+
+  // The requests that a delete without a context sends to other nodes.
+  std::map<std::string, int> RequestsOfDelete(const std::string& key) {
+    std::map<std::string, int> sent;
+    c.SetFilter([&](size_t, size_t, const Message& message) {
+      if (IsRepair(message)) return true;
+      if (std::holds_alternative<peer::FetchRow>(message.body)) ++sent["fetch"];
+      if (std::holds_alternative<peer::StoreRow>(message.body)) ++sent["store"];
+      return true;
+    });
+    c.Delete(0, {.key = key});
+    c.Run(Millis(100));
+    c.SetFilter(nullptr);
+    return sent;
+  }
+
+  ScriptedCluster c{{.nodes = 4}};
+  std::vector<std::string> keys;
+};
+
+TEST_F(AfterOutage, ADeleteWithoutAContextDeletesAfterACrash) {
+  MissPuts(/*crash=*/true);
+  for (size_t i = 0; i < keys.size(); ++i) c.Delete(i % c.size(), {.key = keys[i]});
+  Repair();
+  EXPECT_EQ(c.ScanAll(0).size(), 0u);
+}
+
+TEST_F(AfterOutage, ADeleteWithoutAContextDeletesAfterAPartition) {
+  MissPuts(/*crash=*/false);
+  for (size_t i = 0; i < keys.size(); ++i) c.Delete(i % c.size(), {.key = keys[i]});
+  Repair();
+  EXPECT_EQ(c.ScanAll(0).size(), 0u);
+}
+
+// As the SDK removes a member of a set, or a field of a map.
+TEST_F(AfterOutage, ADeleteWithTheContextOfAGetDeletes) {
+  MissPuts(/*crash=*/true);
+  for (size_t i = 0; i < keys.size(); ++i)
+    c.Delete(0, {.key = keys[i], .context = c.Get(i % c.size(), {.key = keys[i]}).context});
+  Repair();
+  EXPECT_EQ(c.ScanAll(0).size(), 0u);
+}
+
+// The deletes of a prefix or a range begin with such a listing.
+TEST_F(AfterOutage, AListingHasEveryKey) {
+  MissPuts(/*crash=*/true);
+  for (size_t node = 0; node < c.size(); ++node) {
+    size_t listed = 0;
+    ScanCall scan = {.keys_only = true};
+    do {
+      const CallResult page = c.Ask(node, scan);
+      ASSERT_EQ(page.status, absl::OkStatus());
+      listed += std::get<ScanResult>(page.result).rows.size();
+      scan.cursor = std::get<ScanResult>(page.result).next_cursor;
+    } while (!scan.cursor.empty());
+    EXPECT_EQ(listed, keys.size()) << "node " << node;
+  }
+}
+
+TEST_F(AfterOutage, AReplicaThatHangsCostsAQuarterOfTheTimeout) {
+  MissPuts(/*crash=*/true);
+  HangCurrentReplica();
+  const ScanCall scan = {.first_token = TokenOf(keys[2]).value, .last_token = TokenOf(keys[2]).value};
+  for (const Call& call : {Call(DeleteCall{.key = keys[0]}), Call(GetCall{.key = keys[1]}), Call(scan)}) {
+    const Micros begun = c.now();
+    EXPECT_EQ(c.Ask(0, call, Seconds(2)).status, absl::OkStatus()) << call.index();
+    EXPECT_GE(c.now() - begun, Millis(500)) << call.index();
+    EXPECT_LT(c.now() - begun, Millis(550)) << call.index();
+  }
+}
+
+TEST_F(AfterOutage, TheWaitForAReplicaThatHangsRespectsTheTimestampLimit) {
+  MissPuts(/*crash=*/true);
+  HangCurrentReplica();
+  const DeleteCall call = {.key = keys[0], .timestamp_limit_ms = c.node(0).Time().wall_ms + 250};
+  EXPECT_EQ(c.Ask(0, call, Seconds(5)).status, absl::OkStatus());
+}
+
+TEST_F(AfterOutage, AReadFromOneReplicaWaitsForNoOther) {
+  MissPuts(/*crash=*/true);
+  const Micros begun = c.now();
+  EXPECT_TRUE(c.Get(0, {.key = keys[0], .r = kOne}).values.empty());
+  EXPECT_LT(c.now() - begun, Millis(100));
+}
+
+TEST_F(AfterOutage, AHealthyClusterReadsOnlyAMajority) {
+  const std::map<std::string, int> usual = {{"fetch", 1}, {"store", 2}};
+  EXPECT_EQ(RequestsOfDelete(keys[0]), usual);
+  Repair();
+  keys.erase(keys.begin());
+  MissPuts(/*crash=*/true);
+  Repair();
+  c.Run(ExpectedHints::kMemory);
+  EXPECT_EQ(RequestsOfDelete(keys[0]), usual);
+}
+
+}  // namespace
+}  // namespace gyre::cases
