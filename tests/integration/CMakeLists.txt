@@ -98,5 +98,5 @@ foreach(test ${tests})
 endforeach()
 set_tests_properties(integration_backup_test integration_documents_test integration_embedded_test integration_moves_test
                      PROPERTIES COST 2000)  # the longest begin first
-set_tests_properties(integration_embedded_test PROPERTIES TIMEOUT 2000)  # two builds of the SDK, each of which may take 900 s
+set_tests_properties(integration_embedded_test PROPERTIES TIMEOUT 1100)  # its build of the SDK may take 900 s
 set_tests_properties(integration_documents_test integration_local_test PROPERTIES RESOURCE_LOCK build)  # both run ninja there

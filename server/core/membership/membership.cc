@@ -181,9 +181,9 @@ void Membership::Settle(Now now, MembershipOutbox& out) {
   if (std::exchange(handed_out_, layouts().stamp) != layouts().stamp) out.new_layouts = layouts();
 }
 
-// This node is the first to know that the layout is chosen, so it tells all others.
+// This node is the first to know that the layout is chosen, so it tells the others.
 void Membership::Adopt(Now now, const std::optional<control::LayoutPush>& chosen, MembershipOutbox& out) {
-  if (chosen && Install(now, post_.self(), *chosen, out)) post_.SendToAllOthers(known_.Push(), out);
+  if (chosen && Install(now, post_.self(), *chosen, out)) post_.AnnounceLayout(out);
 }
 
 // Makes a chosen layout active, unless it is refused.

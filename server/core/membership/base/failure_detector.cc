@@ -62,6 +62,12 @@ bool FailureDetector::Suspects(NodeId node) const {
   return watched != nullptr && watched->beat.suspect;
 }
 
+bool FailureDetector::HasHeardSince(NodeId node, Micros time) const {
+  const Watched* const watched = Find(node);
+  return watched != nullptr && !watched->beat.suspect && watched->beat.heartbeat > 0 &&
+         watched->heard_at >= time;
+}
+
 bool FailureDetector::HasJustStarted(NodeId node) const {
   constexpr uint64_t kRounds = 25;
   const Watched* const watched = Find(node);

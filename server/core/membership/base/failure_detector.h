@@ -51,6 +51,8 @@ class FailureDetector {
 
   // False also for who is not watched.
   bool Suspects(NodeId node) const;
+  // Whether it is a member of which a new heartbeat has arrived since then, perhaps through another node.
+  bool HasHeardSince(NodeId node, Micros time) const;
   // It is watched and trusted, and has run for less than five seconds.
   bool HasJustStarted(NodeId node) const;
   // Sorted by id.

@@ -1,7 +1,11 @@
 // Addresses messages, and counts warnings.
 #include "server/core/membership/base/post.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "server/core/layout/layout_line.h"
 
 namespace gyre {
 namespace {
@@ -31,6 +35,17 @@ void ControlPost::Send(NodeId to, control::Body body, MembershipOutbox& out) {
 void ControlPost::SendToAllOthers(const control::Body& body, MembershipOutbox& out) {
   for (const auto& [id, info] : known_.book.nodes()) {
     if (id != known_.self()) Send({id, info.peer_address}, body, out);
+  }
+}
+
+void ControlPost::AnnounceLayout(MembershipOutbox& out) {
+  const Layout& layout = known_.view()->layout;
+  const std::vector<NodeId> participants = ParticipantsOf(layout, known_.other());
+  const control::Body push = known_.Push();
+  for (const auto& [id, info] : known_.book.nodes()) {
+    const bool belongs =
+        layout.former_ids.empty() ? !layout.GaveUp(id) : std::ranges::binary_search(participants, id);
+    if (belongs && id != known_.self()) Send({id, info.peer_address}, push, out);
   }
 }
 

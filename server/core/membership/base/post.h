@@ -31,6 +31,11 @@ class ControlPost {
   // Sends nothing to a node whose address is unknown.
   void Send(NodeId to, control::Body body, MembershipOutbox& out);
   void SendToAllOthers(const control::Body& body, MembershipOutbox& out);
+  // Sends the active layouts to the nodes that belong to this cluster. This node may be a copy of a disk in a
+  // recovery drill, and the nodes that it has declared dead may be the production cluster. So dead nodes get
+  // a layout only in reply to their own hello. After a take-over, the same holds for all non-members.
+  // REQUIRES: the cluster has formed.
+  void AnnounceLayout(MembershipOutbox& out);
 
   // A node talks to itself as to others. Such messages wait here, and are handled before the step ends.
   bool has_own() const { return !to_self_.empty(); }

@@ -60,6 +60,15 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
   const auto* const push = std::get_if<control::LayoutPush>(&message.body);
   if (push != nullptr && push->layout.Succeeds(succession_.cluster_id())) {
     if (!push->layout.GaveUp(known_.self()) && push->layout.epoch > known_.epoch()) return true;
+    if (lost_side_.IsOfCopy(now, push->layout)) {
+      post_.WarnOncePerMinute(
+          now, message.from,
+          dropped +
+              ", which comes from a take-over whose kept nodes are still heard in this cluster. If that was "
+              "a drill on a copy of a disk, block the copy's traffic.",
+          out);
+      return false;
+    }
     lost_side_.HeardOfTakeOver(push->layout, out);
     post_.WarnOncePerMinute(
         now, known_.self(),

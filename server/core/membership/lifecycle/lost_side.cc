@@ -16,6 +16,12 @@ absl::Status LostSide::Load(const Persisted& persisted) {
   });
 }
 
+bool LostSide::IsOfCopy(Now now, const Layout& layout) const {
+  return std::ranges::any_of(layout.voters, [&](NodeId node) {
+    return known_.detector.HasHeardSince(node, now.steady - Seconds(1));
+  });
+}
+
 void LostSide::HeardOfTakeOver(const Layout& layout, MembershipOutbox& out) {
   if (is_superseded() || !layout.GaveUp(known_.self()) || !CheckLayout(layout).ok()) return;
   proof_ = layout;

@@ -3,6 +3,10 @@
 // Writes that this node acknowledged would then never reach the cluster, so it stops serving. The proof is
 // the take-over's layout, which is stored so that it also counts after a restart. Nothing is erased, because
 // this node may hold the only copy of some writes.
+//
+// Suppose that A has taken over, but this node still hears A's heartbeats in the old cluster. Then the
+// take-over has happened on a copy of A's disk, and its layout proves nothing. If A has really taken over,
+// its heartbeats have ended, and it answers this node's later hellos with the layout again.
 #pragma once
 
 #include <absl/status/status.h>
@@ -22,7 +26,9 @@ class LostSide {
   // Errors: as LoadOne.
   absl::Status Load(const Persisted& persisted);
 
-  // REQUIRES: `layout` succeeds the cluster of this node.
+  // Whether this node has heard, within the last second, a heartbeat of a node that `layout` has kept.
+  bool IsOfCopy(Now now, const Layout& layout) const;
+  // REQUIRES: `layout` succeeds the cluster of this node, and is not of a copy.
   void HeardOfTakeOver(const Layout& layout, MembershipOutbox& out);
 
   // It becomes false again once this side has declared the other's voters dead, or has taken over in turn.
