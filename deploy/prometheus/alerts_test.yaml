@@ -292,6 +292,20 @@ tests:
       - {eval_time: 6m, alertname: GyreSeedInOtherCluster, exp_alerts: []}
   - interval: 1m
     input_series:
+      - {series: 'gyre_greeted_by_other_cluster{job="gyre", instance="a"}', values: "1x5 0"}
+      - {series: 'gyre_greeted_by_other_cluster{job="gyre", instance="b"}', values: "1 0x5"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreGreetedByOtherCluster, exp_alerts: []}
+      - eval_time: 5m
+        alertname: GyreGreetedByOtherCluster
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "another cluster expects one of its own nodes at a: clients there miss its keys"
+              action: "Its log names that cluster. If a reinstalled seed formed a cluster by mistake, export its keys and set it up again."
+      - {eval_time: 6m, alertname: GyreGreetedByOtherCluster, exp_alerts: []}
+  - interval: 1m
+    input_series:
       - {series: 'gyre_take_over_ignored{job="gyre", instance="a"}', values: "1x5 0"}
       - {series: 'gyre_take_over_ignored{job="gyre", instance="b"}', values: "1 0x5"}
     alert_rule_test:

@@ -184,6 +184,31 @@ void CheckSeeds(Checkup& checkup) {
       });
 }
 
+void CheckGreetings(Checkup& checkup) {
+  // CheckSeeds says the same of a node that has a seed there.
+  const Nodes nodes = checkup.With("foreign_seed").empty() ? checkup.With("foreign_greeting") : Nodes();
+  checkup.Add(
+      "foreign-greeting", nodes, "is greeted by another cluster", "are greeted by another cluster",
+      [&](const v1::Node& node) -> Finding {
+        return {
+            .severity = Severity::kDegraded,
+            .cause =
+                "Another cluster expects one of its own nodes at this address. A reinstalled seed may "
+                "have formed a new cluster instead of joining its old one.",
+            .impact =
+                "Clients that use this address miss the other cluster's keys, and their writes never "
+                "reach it.",
+            .steps = {{"The log names the other cluster's nodes. If their cluster.seeds are wrong, correct "
+                       "them:",
+                       {LogCommand(node)}},
+                      {"If this cluster has formed by mistake, export its keys. Then start its nodes with "
+                       "empty data directories, and with members of the other cluster in cluster.seeds. "
+                       "Unset cluster.bootstrap_expect if it is 1."}},
+            .runbook = "Add a node, remove a node",
+            .since_ms = checkup.SinceMs(nodes, "foreign_greeting")};
+      });
+}
+
 void CheckIgnoredTakeOver(Checkup& checkup) {
   const Nodes nodes = checkup.With("take_over_ignored");
   checkup.Add(
@@ -276,6 +301,7 @@ void CheckOtherAdvice(Checkup& checkup) {
 
 void CheckMembership(Checkup& checkup) {
   CheckSeeds(checkup);
+  CheckGreetings(checkup);
   CheckIgnoredTakeOver(checkup);
   CheckLayout(checkup);
   CheckRebalance(checkup);

@@ -64,6 +64,7 @@ class ClusterState {
     uint64_t stop_claims_expired = 0;
     bool superseded = false;
     bool ignores_take_over = false;
+    bool wanted_elsewhere = false;
   };
   Standing standing() const {
     absl::MutexLock lock(&mutex_);

@@ -94,7 +94,8 @@ void ControlThread::Loop() {
                         .stop_claimed = !membership_->stop_claim().holder().empty(),
                         .stop_claims_expired = membership_->stop_claim().expired(),
                         .superseded = membership_->lost_side().is_superseded(),
-                        .ignores_take_over = membership_->lost_side().serves_anyway()});
+                        .ignores_take_over = membership_->lost_side().serves_anyway(),
+                        .wanted_elsewhere = membership_->IsWantedElsewhere(clock_.Read().steady)});
     state_.SetHeard(HeardOf(*membership_));
     hooks_.known(membership_->known(), membership_->detector().suspects());
   }

@@ -214,6 +214,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "1 if the command \"gyre cluster take-over\" has declared this node dead, but the setting "
         "cluster.ignore_take_over keeps it serving.",
         [&state = parts.state] { return state.standing().superseded ? 1 : 0; });
+  gauge("gyre_greeted_by_other_cluster",
+        "1 if, in the last minute, another cluster has greeted this node in place of one of its own nodes.",
+        [&state = parts.state] { return state.standing().wanted_elsewhere ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
         "How far this node's clock is ahead of the median of the members' clocks; negative: behind.",

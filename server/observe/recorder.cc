@@ -20,6 +20,7 @@ constexpr Named kStates[] = {
     {"disk_low", "gyre_disk_is_low"},
     {"filling", "gyre_filling"},
     {"foreign_seed", "gyre_seeds_in_other_clusters"},
+    {"foreign_greeting", "gyre_greeted_by_other_cluster"},
     {"take_over_ignored", "gyre_take_over_ignored"},
     {"clock_off", "gyre_clock_is_off"},
     {"clock_unverified", "gyre_clock_is_unverified"},

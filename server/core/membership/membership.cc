@@ -12,12 +12,17 @@ namespace {
 
 constexpr Micros kLookAtMoves = Millis(50);
 
+bool IsOnlySeed(const Membership::Config& config) {
+  return std::ranges::all_of(config.seeds,
+                             [&](const std::string& seed) { return seed == config.self.peer_address; });
+}
+
 }  // namespace
 
 Membership::Membership(const Config& config, const Persisted& persisted, absl::Status* status)
     : known_(config.self, config.random_seed, config.store),
       random_(config.random_seed ^ config.self.id.value),
-      seed_wait_(config.self.id, config.asks_seeds, config.cluster_id),
+      seed_wait_(config.self.id, config.asks_seeds, IsOnlySeed(config), config.cluster_id),
       store_(known_, config.filling, config.restarted),
       lost_side_(known_, config.ignores_take_over),
       succession_(known_, post_, seed_wait_, config.bootstrap_expect, config.cluster_id),

@@ -40,7 +40,7 @@ class Membership {
     uint64_t cluster_id = 0;         // that this node belonged to, also if its store is lost; 0: none
     bool filling = false;            // its store was lost, and the lane has yet to fill it
     bool restarted = false;          // its store was used before, and the lane has yet to check it
-    bool asks_seeds = false;         // bootstrap_expect is 1 only by default, and a seed is another node
+    bool asks_seeds = false;         // bootstrap_expect is 1 only by default, and there are seeds
     bool ignores_take_over = false;  // it serves even if the cluster was taken over without it
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS
@@ -94,6 +94,7 @@ class Membership {
   // This node has left, and may be stopped.
   bool may_be_stopped() const { return departure_.may_be_stopped(); }
   const LostSide& lost_side() const { return lost_side_; }
+  bool IsWantedElsewhere(Micros now) const { return filter_.IsWantedElsewhere(now); }
   const StopClaim& stop_claim() const { return stop_claim_; }
   // All nodes heard of, by id, this one included; remembered over restarts.
   const std::map<NodeId, NodeInfoValue>& known() const { return known_.book.nodes(); }

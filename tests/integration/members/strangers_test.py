@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import shutil
 import unittest
 
 from cluster import Cluster, Node, free_ports, wait_until
@@ -51,6 +52,47 @@ class Strangers(unittest.TestCase):
         self.assertIn("has not joined this cluster", refused.stderr)
         now = wait_status(cluster, "it is degraded", lambda now: now["verdict"] == "degraded", nodes=[stranger])
         self.assertEqual([each["kind"] for each in now["problems"]], ["foreign-seed"])
+
+    def reinstall_only_seed(self, expectation):
+        """Returns a cluster whose first node is new, and has the address that the others know as their only seed."""
+        cluster = Cluster(3)
+        seed = cluster.nodes[0]
+        for node in cluster.nodes:
+            node.write_config(3, [seed.peer_address], {})
+        self.enterContext(cluster)
+        seed.close()
+        shutil.rmtree(seed.data_dir)
+        seed.write_config(1, [seed.peer_address], {})
+        config = pathlib.Path(seed.config)
+        config.write_text(config.read_text().replace("bootstrap_expect = 1\n", expectation))
+        seed.start()
+        seed.wait_ready()
+        return cluster
+
+    def test_a_reinstalled_seed_joins_the_members_that_greet_it(self):
+        seed, member, _ = self.reinstall_only_seed("").nodes
+        self.assertEqual(seed.topology().cluster_id, member.topology().cluster_id)
+
+    def test_a_reinstalled_seed_that_was_told_to_form_a_cluster_is_degraded(self):
+        cluster = self.reinstall_only_seed("bootstrap_expect = 1\n")
+        seed, member, _ = cluster.nodes
+        now = wait_status(cluster, "it is degraded", lambda now: now["verdict"] == "degraded", nodes=[seed])
+        self.assertEqual([each["kind"] for each in now["problems"]], ["foreign-greeting"])
+
+        # As the status advises.
+        seed.close()
+        shutil.rmtree(seed.data_dir)
+        seed.write_config(3, [member.peer_address], {})
+        seed.start()
+        seed.wait_ready()
+        self.assertEqual(seed.topology().cluster_id, member.topology().cluster_id)
+
+    def test_a_first_node_that_is_its_own_seed_forms_a_cluster(self):
+        cluster = Cluster(1)
+        config = pathlib.Path(cluster.nodes[0].config)
+        config.write_text(config.read_text().replace("bootstrap_expect = 1\n", ""))
+        with cluster:
+            self.assertEqual(cluster.nodes[0].put(b"cart", b"milk").acks, 1)
 
     def test_more_replicas_than_nodes_are_warned_of(self):
         cluster = self.enterContext(Cluster(1))

@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: "a seed of {{ $labels.instance }} belongs to another cluster: writes to one cluster never reach the other"
           action: "Its log names the seed. Correct cluster.seeds, or stop the node that formed a cluster by mistake and export its keys."
+      - alert: GyreGreetedByOtherCluster
+        expr: gyre_greeted_by_other_cluster == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "another cluster expects one of its own nodes at {{ $labels.instance }}: clients there miss its keys"
+          action: "Its log names that cluster. If a reinstalled seed formed a cluster by mistake, export its keys and set it up again."
       - alert: GyreTakeOverIgnored
         expr: gyre_take_over_ignored == 1
         for: 5m

@@ -1,6 +1,7 @@
 // Judges a message by its sender and its cluster.
 #include "server/core/membership/gossip/message_filter.h"
 
+#include <algorithm>
 #include <string>
 #include <variant>
 
@@ -47,6 +48,17 @@ bool MessageFilter::Shuns(const control::Message& message) const {
   return votes_.accepted() && votes_.accepted()->GaveUp(message.from);
 }
 
+// For a message of another cluster. A larger cluster has hardly formed by mistake, so there the sender must
+// know another node at this address. The copy of a disk in a recovery drill knows this very node.
+bool MessageFilter::MistakesThisNode(const control::Message& message) const {
+  const auto* const hello = std::get_if<control::Hello>(&message.body);
+  if (hello == nullptr || !known_.view()) return false;
+  return known_.view()->layout.members.size() == 1 ||
+         std::ranges::any_of(hello->known, [&](const NodeInfoValue& info) {
+           return info.peer_address == known_.book.self().peer_address && info.id != known_.self();
+         });
+}
+
 // A node that has not heard of a take-over yet follows it, unless it is on the lost side.
 bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out) {
   if (known_.view() && known_.view()->layout.Succeeds(message.cluster_id)) {
@@ -80,6 +92,7 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
   }
   if (take_over_.under_way() && message.cluster_id == take_over_.cluster_id())
     return false;  // its layout is on its way
+  if (MistakesThisNode(message)) wanted_until_ = now.steady + Seconds(60);
   post_.WarnOncePerMinute(
       now, message.from,
       dropped + ", this node " +

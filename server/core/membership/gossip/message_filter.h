@@ -1,6 +1,8 @@
 // Whose messages membership takes in. It drops those of other clusters, and of nodes that are given up.
 #pragma once
 
+#include <optional>
+
 #include "server/core/membership/agreement/succession.h"
 #include "server/core/membership/agreement/take_over.h"
 #include "server/core/membership/agreement/votes.h"
@@ -22,10 +24,14 @@ class MessageFilter {
 
   // A message that is dropped may cause a warning, and its sender may be sent the newest layout.
   bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
+  // Whether this node seems to have taken the place of another cluster's node, by the greetings of the last
+  // minute. That happens if a reinstalled seed forms a cluster before its members have reached it.
+  bool IsWantedElsewhere(Micros now) const { return wanted_until_ && now < *wanted_until_; }
 
  private:
   bool AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out);
   bool Shuns(const control::Message& message) const;
+  bool MistakesThisNode(const control::Message& message) const;
 
   const Knowledge& known_;
   ControlPost& post_;
@@ -33,6 +39,7 @@ class MessageFilter {
   const TakeOver& take_over_;
   const Votes& votes_;
   LostSide& lost_side_;
+  std::optional<Micros> wanted_until_;
 };
 
 }  // namespace gyre

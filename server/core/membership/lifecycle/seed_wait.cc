@@ -6,9 +6,10 @@
 namespace gyre {
 
 // After the loss of its store, only a node that had founded its cluster alone can form that cluster again.
-SeedWait::SeedWait(NodeId self, bool asks_seeds, uint64_t earlier_cluster)
+SeedWait::SeedWait(NodeId self, bool asks_seeds, bool is_only_seed, uint64_t earlier_cluster)
     : self_(self),
       asks_seeds_(asks_seeds),
+      is_only_seed_(is_only_seed),
       knows_cluster_(asks_seeds && earlier_cluster != 0 &&
                      earlier_cluster != ClusterIdOf(std::vector{self})) {}
 
@@ -26,7 +27,8 @@ void SeedWait::HeardOfCluster(MembershipOutbox& out) {
 
 bool SeedWait::MayForm(Now now) {
   if (!begun_) begun_ = now.steady;
-  if (now.steady - *begun_ >= (yields_ ? kPatience + kPatience : kPatience)) is_waiting_ = false;
+  const Micros usual = yields_ ? kPatience + kPatience : kPatience;
+  if (now.steady - *begun_ >= (is_only_seed_ ? kPatienceOfOnlySeed : usual)) is_waiting_ = false;
   return !is_waiting_ && !knows_cluster_;
 }
 
@@ -36,10 +38,10 @@ std::string SeedWait::obstacle() const {
            "cluster.seeds, and that the members can reach listen.advertise_peer. To form a new cluster "
            "instead, use a new data directory.";
   }
-  return is_waiting_
-             ? "This node is asking its seeds for their cluster. If none has one after a few seconds, "
-               "it forms its own."
-             : "";
+  return is_waiting_ ? "This node is asking its seeds for their cluster, and listens for members that have "
+                       "it as a seed. If it hears of no cluster for a few seconds, "
+                       "it forms its own."
+                     : "";
 }
 
 }  // namespace gyre

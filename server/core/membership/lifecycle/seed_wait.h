@@ -3,6 +3,10 @@
 // A node with seeds was probably meant to join them. If it formed a cluster of its own, it would acknowledge
 // writes that they never get. But the first node of a cluster often has the same seeds as the later ones. So
 // without cluster.bootstrap_expect, a node asks its seeds for kPatience, and only then forms a cluster alone.
+//
+// A node that is its own only seed waits, too. Its host may have been reinstalled, and then the members of
+// its cluster greet it within a second. Its wait is shorter, so that it founds the cluster if it starts
+// together with other new nodes.
 #pragma once
 
 #include <absl/status/status.h>
@@ -18,9 +22,10 @@ namespace gyre {
 class SeedWait {
  public:
   static constexpr Micros kPatience = Seconds(5);
+  static constexpr Micros kPatienceOfOnlySeed = Seconds(3);
 
   // `asks_seeds` and `earlier_cluster` are as in Membership::Config.
-  SeedWait(NodeId self, bool asks_seeds, uint64_t earlier_cluster);
+  SeedWait(NodeId self, bool asks_seeds, bool is_only_seed, uint64_t earlier_cluster);
   // Errors: as LoadOne.
   absl::Status Load(const Persisted& persisted);
 
@@ -39,6 +44,7 @@ class SeedWait {
  private:
   NodeId self_;
   bool asks_seeds_;
+  bool is_only_seed_;
   bool knows_cluster_;
   bool is_waiting_ = asks_seeds_;
   bool yields_ = false;  // It waits twice as long, so that nodes which start together form one cluster.

@@ -219,5 +219,60 @@ TEST(OlderCopy, GivesNoVoteBeforeTheLaneHasCheckedAndAnswersWhoWaits) {
   EXPECT_EQ(c.AnswerTo(ticket)->code(), absl::StatusCode::kUnknown);
 }
 
+// A copy of node 0's disk runs with that node's settings. It reaches all nodes, and none reaches it.
+struct Drill : Losing {
+  explicit Drill(bool firewalled) {
+    passes = [this](int, int to, const control::Message&) { return to != copy; };
+    node(copy).config = node(0).config;
+    node(copy).disk = node(0).disk;
+    node(copy).side = firewalled ? 1 : 0;
+    Restart(copy);
+    Run(Seconds(6));
+  }
+  const int copy = Add(3, {});
+};
+
+TEST(RecoveryDrill, TheCopySendsItsLayoutsToNobody) {
+  for (const bool firewalled : {false, true}) {
+    SCOPED_TRACE(firewalled);
+    Drill c(firewalled);
+    const uint64_t production = c.layout(1).cluster_id;
+    int pushes = 0;
+    c.on_send = [&](const control::Message& message) {
+      pushes += Is<control::LayoutPush>(message) && message.cluster_id != production ? 1 : 0;
+    };
+    ASSERT_TRUE(c.TakeOver(c.copy, {0}).ok());
+    c.node(c.copy).side = 0;
+    for (int i = 0; i < 10; ++i) {
+      ASSERT_TRUE(c.TakesKeyspace(c.copy));
+      c.Run(Seconds(1));
+    }
+    EXPECT_EQ(pushes, 0);
+    for (const int i : {0, 1, 2, 3}) {  // The last of them waits to be added.
+      c.Restart(i);
+      c.Run(Seconds(2));
+      EXPECT_FALSE(c.node(i).disk.contains(MembershipKey("superseded"))) << i;
+      EXPECT_EQ(c.layout(i).cluster_id, production) << i;
+      EXPECT_TRUE(c[i].layouts().confirmed) << i;
+      EXPECT_FALSE(c[i].IsWantedElsewhere(c.now())) << i;
+    }
+  }
+}
+
+// A copy that runs 0.6 sends its layout unasked.
+TEST(RecoveryDrill, ALayoutIsNoProofWhileTheKeptNodeIsStillAMember) {
+  Drill c(/*firewalled=*/true);
+  ASSERT_TRUE(c.TakeOver(c.copy, {0}).ok());
+  const auto stops = [&] {
+    MembershipOutbox out;
+    const Layout& layout = c.layout(c.copy);
+    c[1].Step({c.now(), 1}, {layout.cluster_id, IdOf(0), "a0", control::LayoutPush{.layout = layout}}, out);
+    return c[1].lost_side().must_stop();
+  };
+  EXPECT_FALSE(stops());
+  c.Die({0});
+  EXPECT_TRUE(stops());
+}
+
 }  // namespace
 }  // namespace gyre

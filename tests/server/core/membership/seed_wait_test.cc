@@ -94,5 +94,45 @@ TEST(SeedWait, NoNodeFormsAClusterAfterItWasToldOfOne) {
   EXPECT_GT(told, 1000U);
 }
 
+// Node 0 was the only seed of a cluster. A new node has its address and its settings.
+struct ReinstalledSeed : MembershipCluster {
+  explicit ReinstalledSeed(bool asks_seeds) : MembershipCluster(1) {
+    for (int i = 0; i < 3; ++i) Start(Add(3, {"a0"}));
+    Run(Seconds(4));
+    Crash(0);
+    Move(Add(1, {"a0"}), "a0");
+    node(3).config.asks_seeds = asks_seeds;
+    Start(3);
+    Run(Seconds(6));
+  }
+};
+
+TEST(SeedWait, AReinstalledSeedJoinsTheMembersThatGreetIt) {
+  ReinstalledSeed cluster(/*asks_seeds=*/true);
+  EXPECT_TRUE(cluster.Agreed());
+  EXPECT_FALSE(cluster[3].IsWantedElsewhere(cluster.now()));
+}
+
+TEST(SeedWait, ASeedThatHasFormedItsOwnClusterKnowsThatItIsGreeted) {
+  ReinstalledSeed cluster(/*asks_seeds=*/false);
+  ASSERT_FALSE(cluster.Agreed());
+  EXPECT_TRUE(cluster[3].IsWantedElsewhere(cluster.now()));
+  EXPECT_FALSE(cluster[1].IsWantedElsewhere(cluster.now()));
+  for (const int i : {1, 2}) cluster.Crash(i);
+  cluster.Run(Seconds(61));
+  EXPECT_FALSE(cluster[3].IsWantedElsewhere(cluster.now()));
+}
+
+TEST(SeedWait, TheOnlySeedFoundsTheClusterOfNodesThatStartTogether) {
+  MembershipCluster cluster(1);
+  for (int i = 0; i < 3; ++i) cluster.node(cluster.Add(1, {"a2"})).config.asks_seeds = true;
+  cluster.StartAll();
+  cluster.Run(Millis(2900));
+  EXPECT_EQ(cluster[2].view(), nullptr);
+  cluster.Run(Seconds(2));
+  ASSERT_TRUE(cluster.Agreed());
+  EXPECT_EQ(cluster[0].view()->layout.voters, std::vector{NodeId{3}});
+}
+
 }  // namespace
 }  // namespace gyre
