@@ -50,6 +50,7 @@ TEST_F(FormerFallback, KeepsItsEarlierWriteAsASibling) {
   ASSERT_TRUE(c.RunUntil([&] { return c.core(0).replica().holds_no_hints(); }));
   std::vector<std::string> values;
   const GetResult got = c.Get(2, {.keyspace = "single", .key = key});
+  values.reserve(got.values.size());
   for (const ReadValue& each : got.values) values.push_back(each.value);
   EXPECT_EQ(values, (std::vector<std::string>{"milk", "tea"}));
 }
