@@ -66,8 +66,12 @@ void ActorClock::NoteCounter(uint64_t counter) {
 // Counters may be one drift ahead, and the lease adds to that. The margin keeps small corrections of the time
 // from costing an incarnation each.
 void ActorClock::RewindIfAhead(uint64_t wall_ms, uint64_t drift_ms) {
-  if (std::exchange(after_crash_, false) && last_ < CounterOfMillis(wall_ms + kLeaseMillis + 1))
-    last_ = std::min(last_, CounterOfMillis(wall_ms));
+  if (after_crash_ && last_ < CounterOfMillis(wall_ms + kLeaseMillis + 1)) {
+    before_rewind_ = last_;
+    rewinds_ = true;
+    return;
+  }
+  after_crash_ = false;
   const uint64_t far = CounterOfMillis(wall_ms + 2 * (drift_ms + kLeaseMillis));
   if (last_ <= far && durable_.leased_counter <= std::max(far, before_rewind_ + 1)) return;
   before_rewind_ = std::max(before_rewind_, last_);
@@ -104,6 +108,7 @@ void ActorClock::Persisted(const ActorState& state) {
     last_of_second_ = 0;
     has_second_ = state.incarnation == durable_.incarnation + 2;
     if (std::exchange(rewinds_, false)) last_ = 0;
+    if (std::exchange(after_crash_, false)) before_rewind_ = 0;  // No counter of the future was used.
   }
   durable_ = state;
   usable_ = true;
