@@ -171,6 +171,7 @@ class Node:
         self.process = None
         self.ready_seconds = None  # from the last start of the process to the first 200 of /readyz
         self._started = 0.0
+        self._resumed = False
         self._channels = {}
         os.makedirs(directory, exist_ok=True)
 
@@ -204,6 +205,7 @@ class Node:
             self.process = subprocess.Popen([*DIE_WITH_PARENT, *self.through, self.program, "--config", self.config],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT)
         self.ready_seconds = None
+        self._resumed = False
 
     def running(self):
         return self.process is not None and self.process.poll() is None
@@ -233,6 +235,14 @@ class Node:
 
     def wait_serving(self, seconds=READY_SECONDS):
         wait_until(f"node {self.index} serves", self.serves, seconds)
+        if self._resumed:
+            wait_until(f"node {self.index} is past its pause", self._is_past_its_pause, seconds)
+            self._resumed = False
+
+    def _is_past_its_pause(self):
+        """A node that has just resumed refuses writes whose timeout is shorter than its pause, before it validates them."""
+        probe = {"put": kv_pb2.PutRequest(key=b"")}
+        return self.session([probe], timeout_ms=200)[0].code != grpc.StatusCode.UNAVAILABLE.value[0]
 
     def _end(self, signals, seconds):
         self.check_running()
@@ -275,6 +285,7 @@ class Node:
     def resume(self):
         self.check_running()
         self.process.send_signal(signal.SIGCONT)
+        self._resumed = True
 
     def peak_bytes(self):
         """The most of its own memory that the process ever used."""
