@@ -373,7 +373,9 @@ void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   if (const uint64_t newest = parts_.replica.clock().newest();
       newest > CounterOfMillis(turn.time_ms + drift_ms_))
     state.ahead = newest;
-  state.owes_hints = parts_.replica.hints().contains(node) || !parts_.handoff.counted();
+  // While hints are being counted, more may follow for any node.
+  const std::map<NodeId, HintCount>& hints = parts_.replica.hints();
+  state.owes_hints = parts_.handoff.counted() ? hints.contains(node) : !hints.empty();
   turn.Send(node, op, state);
 }
 
