@@ -59,6 +59,22 @@ TEST_F(RefillTest, ItGoesOnAfterACrashOfEitherSide) {
   EXPECT_EQ(SumOfNode(cluster, 0), SumOfNode(cluster, 1));
 }
 
+// A node that has lost its store asks for such a layout itself, to get its vote on layouts back.
+TEST_F(RefillTest, ALayoutThatChangesNothingCostsNoPage) {
+  SetRoundTrip(cluster, Millis(60));
+  uint64_t rows_sent = 0;
+  cluster.SetFilter([&](size_t, size_t, const Message& message) {
+    if (const auto* page = std::get_if<peer::FetchPageReply>(&message.body)) rows_sent += page->rows.size();
+    return true;
+  });
+  cluster.Start(0);
+  ASSERT_TRUE(cluster.RunUntil([&] { return rows_sent > 0; }));
+  ASSERT_EQ(Streamed(), 0U);
+  cluster.node(0).Push(NewLayouts{{.view = *MakeView(SuccessorOf(cluster.view().layout))}});
+  ASSERT_TRUE(cluster.RunUntil([&] { return Streamed() >= kRows; }));
+  EXPECT_EQ(rows_sent, kRows);
+}
+
 TEST_F(RefillTest, ItWaitsForItsOwnDiskAndBlamesNoSource) {
   SetRoundTrip(cluster, Millis(20));
   cluster.Start(0);

@@ -97,6 +97,11 @@ struct Layout {
 // peer. Whether the members make a ring is for MakeView to say.
 absl::Status CheckLayout(const Layout& layout);
 
+// Whether both give every key the same replicas, and no data has moved between them.
+inline bool PlaceAlike(const Layout& a, const Layout& b) {
+  return a.fence == b.fence && a.members == b.members && a.keyspaces == b.keyspaces;
+}
+
 // Whether a keyspace of it is linearizable.
 bool HasRegisters(const Layout& layout);
 // That, or has partitions: then it is stored in a format that 0.1 refuses.

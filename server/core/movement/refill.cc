@@ -9,10 +9,13 @@ namespace gyre {
 // A saved place is a row key, so it finds its task again although the keyspaces have changed.
 void Refill::LayoutsChanged(const Turn& turn) {
   if (!state_ || view_ == turn.reads()) return;
-  view_ = turn.reads();
+  const std::shared_ptr<const View> before = std::exchange(view_, turn.reads());
+  failed_.clear();
+  look_at_ = Micros{};
+  // A node that has lost its store asks for a layout that changes nothing. The pages under way stay valid.
+  if (before != nullptr && PlaceAlike(before->layout, view_->layout)) return;
   for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
   tasks_.clear();
-  failed_.clear();
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
     for (const ReplicaRange& range : ranges_.Of(view_, keyspace)) AddTasks(turn, keyspace.id, range);
   }
@@ -29,7 +32,6 @@ void Refill::LayoutsChanged(const Turn& turn) {
     if (behind != tasks_.begin() && saved.after < std::prev(behind)->span.end)
       std::prev(behind)->progress = saved;
   }
-  look_at_ = Micros{};
 }
 
 void Refill::AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& range) {
