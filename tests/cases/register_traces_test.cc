@@ -383,6 +383,25 @@ TEST_F(MovingRegisters, ANewReplicaInheritsPromises) {
   EXPECT_FALSE(Promises(spare, ballot));
 }
 
+// The status would advise accepting a loss for as long as the comparisons take.
+TEST_F(MovingRegisters, ANewReplicaIsNoLongerClosedOnceALeavingVoterReturns) {
+  Put(a, "x");
+  hold = [&](size_t, size_t to, const Message& message) {
+    return to == spare && std::holds_alternative<peer::Reach>(message.body);
+  };
+  BeginMove(/*paused=*/false);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).movement().synced(); }));
+  LoseStore(b);
+  cluster.Kill(c);
+  hold = [&](size_t from, size_t, const Message& message) {
+    return from == spare && std::holds_alternative<peer::CompareSums>(message.body);
+  };
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).catch_up().closed(); }));
+  cluster.Start(c);
+  cluster.Run(Seconds(2));
+  EXPECT_FALSE(cluster.core(spare).catch_up().closed());
+}
+
 TEST_F(MovingRegisters, SoDoesWhoStaysWhenReplicasGetFewer) {
   const uint64_t ballot = BallotIn(1000);
   ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));

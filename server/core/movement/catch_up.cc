@@ -25,9 +25,7 @@ void CatchUp::Plan(const Turn& turn) {
   // Each node that loses its store asks for a layout that changes nothing. That must not cost this one its
   // votes.
   const std::shared_ptr<const View> last = std::exchange(planned_by_, turn.view());
-  const bool renewed = last != nullptr && last != turn.view() && last->layout.fence == view.layout.fence &&
-                       last->layout.members == view.layout.members &&
-                       last->layout.keyspaces == view.layout.keyspaces;
+  const bool renewed = last != nullptr && last != turn.view() && PlaceAlike(last->layout, view.layout);
   if (!renewed) parts_.acceptor.CaughtUpIn({}, 0);
   if (registers_) neighbours_ = NeighboursOf(view, turn.self);
   errands_.clear();
@@ -90,10 +88,12 @@ void CatchUp::Advance(const Turn& turn) {
       Ask(turn, Stage::kAsking);
     return;
   }
+  const auto is_hopeless = [&](const Duty& duty) { return IsHopeless(turn, duty); };
+  closed_ = closed_ && std::ranges::any_of(duties_, is_hopeless);  // A voter may have returned.
   if (!errands_.empty()) return;
   by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.filling());
   if (by_range_) return AdvanceByRange(turn);
-  closed_ = std::ranges::any_of(duties_, [&](const Duty& duty) { return IsHopeless(turn, duty); });
+  closed_ = std::ranges::any_of(duties_, is_hopeless);
   if (!std::ranges::all_of(duties_, [&](const Duty& duty) { return IsMet(duty); })) {
     stage_ = Stage::kComparing;
     CompareNext(turn);
