@@ -83,9 +83,9 @@ std::map<std::string, double> TotalsOf(const Metrics& metrics) {
   return totals;
 }
 
-float SumOfSeries(const History::Point& point, std::string_view prefix) {
-  float sum = 0;
-  for (const auto& [name, value] : point) sum += name.starts_with(prefix) ? value : 0;
+double SumOfSeries(const auto& series, std::string_view prefix) {
+  double sum = 0;
+  for (const auto& [name, value] : series) sum += name.starts_with(prefix) ? value : 0;
   return sum;
 }
 
@@ -101,25 +101,33 @@ void Recorder::Look(const Metrics& metrics, Now now) {
     if (total > std::exchange(rise.total, total)) rise.at = now.steady;
     Note(event.name, rise.at && now.steady - *rise.at < lasts, now.steady);
   }
+  const Totals totals = TotalsOf(metrics);
+  NoteFailures(totals, now.steady);
   if (!point_at_) {
-    totals_ = TotalsOf(metrics);
+    totals_ = totals;
     point_at_ = now;
   } else if (now.wall_ms / History::kStepMs != point_at_->wall_ms / History::kStepMs) {
-    AddPoint(metrics, std::exchange(*point_at_, now).steady, now);
+    AddPoint(metrics, totals, std::exchange(*point_at_, now).steady, now);
   }
 }
 
-void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
+// An operator asks for the status some time after the application has reported errors.
+void Recorder::NoteFailures(const Totals& totals, Micros now) {
+  if (failures_.Exceeded(now, SumOfSeries(totals, "errors/"), SumOfSeries(totals, "calls/")))
+    failed_at_ = now;
+  Note("calls_failed", failed_at_ && now - *failed_at_ < Seconds(60), now);
+}
+
+void Recorder::AddPoint(const Metrics& metrics, const Totals& totals, Micros begun, Now now) {
   const double seconds = static_cast<double>(std::max<int64_t>((now.steady - begun).value, 1)) / 1e6;
   History::Point point;
-  for (const auto& [series, total] : TotalsOf(metrics)) {
+  for (const auto& [series, total] : totals) {
     const double more = total - std::exchange(totals_[series], total);
     if (more > 0) point[series] = static_cast<float>(more / seconds);
   }
   for (const auto& [series, metric] : kLevels) point[series] = static_cast<float>(metrics.Sum(metric));
-  // As the alerts GyreCallsFail and GyreSlowRequests; a few mistyped commands are no trouble.
-  Note("calls_fail", SumOfSeries(point, "errors/") > std::max(0.5F, SumOfSeries(point, "calls/") / 20),
-       begun);
+  Note("calls_fail", TooManyCallsFail(SumOfSeries(point, "errors/"), SumOfSeries(point, "calls/")), begun);
+  // As the alert GyreSlowRequests.
   Note("slow", SumOfSeries(point, "slow") > 1, begun);
   const absl::MutexLock lock(&mutex_);
   history_.Append(now.wall_ms - now.wall_ms % History::kStepMs, std::move(point));

@@ -41,7 +41,7 @@ TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   for (int i = 0; i < 70; ++i) with_failed.Observe(0.003);
   for (int i = 0; i < 20; ++i) seconds.Observe(0.003);
   EXPECT_EQ(LookAt(19).history().at_ms_size(), 0);
-  EXPECT_EQ(LastingAt(20), (Lasting{{"calls_fail", 10'000}}));
+  EXPECT_EQ(LastingAt(20), (Lasting{{"calls_fail", 10'000}, {"calls_failed", 1000}}));
   const v1::NodeStatsReply reply = LookAt(30);
   std::map<std::string, std::vector<float>> series;
   for (const auto& each : reply.history().series())
@@ -49,7 +49,20 @@ TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   EXPECT_THAT(series["calls/put"], testing::ElementsAre(5, 0));
   EXPECT_THAT(series["errors/UNKNOWN"], testing::ElementsAre(5, 0));
   EXPECT_THAT(series["write_seconds/0.002:0.005"], testing::ElementsAre(2, 0));
-  EXPECT_TRUE(reply.lasting_ms().empty());
+  EXPECT_FALSE(reply.lasting_ms().contains("calls_fail"));
+}
+
+TEST_F(RecorderTest, RemembersABurstOfErrorsThatSpansTwoPoints) {
+  Counter& failed =
+      metrics_.AddCounter("gyre_requests_total", "", {{"operation", "put"}, {"code", "UNKNOWN"}});
+  LookAt(10);
+  LookAt(19);
+  failed.Add(5);
+  EXPECT_EQ(LastingAt(20), Lasting());
+  failed.Add(5);
+  EXPECT_EQ(LastingAt(21), (Lasting{{"calls_failed", 0}}));
+  EXPECT_EQ(LastingAt(80), (Lasting{{"calls_failed", 59'000}}));
+  EXPECT_EQ(LastingAt(81), Lasting());
 }
 
 TEST_F(RecorderTest, KnowsSinceWhen) {
