@@ -33,14 +33,16 @@ Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
       replica_(config.limits, headroom_, std::move(clock), config.filling),
-      clock_{.drift_ms = config.limits.drift_ms},
+      clock_(config.limits.drift_ms),
       acceptor_(replica_, config.voter),
-      coordinator_(config_.limits, replica_, acceptor_, step_filter_, clock_, restarts_, config.first_op),
+      coordinator_(config_.limits, replica_, acceptor_, clock_.filter(), clock_.agreed(), restarts_,
+                   config.first_op),
       exchange_(replica_, config.first_op),
       vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
-      stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
-                  {replica_, coordinator_, exchange_, handoff_, step_filter_, clock_, restarts_}),
+      stable_cut_(config.cuts, config.limits.drift_ms,
+                  {replica_, coordinator_, exchange_, handoff_, clock_.filter()}),
+      heartbeats_(replica_, clock_, stable_cut_, {{clock_, restarts_, replica_, handoff_}, config.first_op}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
@@ -52,14 +54,13 @@ Node::Node(Config config, ActorClock clock)
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
                 config.damage_accepted),
       parting_(exchange_.refill()),
-      feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self, config.first_op) {
+      feed_(replica_.holdings(), clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
 }
 
 Turn Node::TurnAt(Now reading, Outbox& out) {
-  step_filter_.Observe(reading);
-  const Now now = step_filter_.Filtered(reading);
-  return {now, config_.self, layouts_, up_, out, laggards_, links_, clock_.StartOfTtlMs(now)};
+  const Now now = clock_.OnReading(reading);
+  return {now, config_.self, layouts_, up_, out, laggards_, links_, clock_.agreed().StartOfTtlMs(now)};
 }
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
@@ -155,7 +156,7 @@ void Node::NoticeReplies(const Turn& turn, size_t first) {
 
 void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   std::vector<FromPeer> prepares = acceptor_.Committed(turn, batch);
-  if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
+  if (batch.cuts) heartbeats_.OnWatermarksCommitted(*batch.cuts, batch.status.ok());
   if (!batch.status.ok()) collector_.StartOver();
   if (batch.moves) movement_.Committed(turn, batch.status.ok());
   for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
@@ -257,7 +258,7 @@ void Node::NoticeFull(const Turn& turn) {
   turn.out.filled = true;
   replica_.holdings().Filled();
   acceptor_.Filled(turn);
-  stable_cut_.Filled(turn);
+  heartbeats_.OnRefillComplete(turn);
 }
 
 void Node::Expect(std::span<const Input> inputs) {
@@ -318,7 +319,7 @@ void Node::Tick(Now now, Outbox& out) {
     PassOnNews(turn);
   });
   if (layouts_.view != nullptr) NoticeStrays();
-  coordinator_.SetClockIsOff(stable_cut_.clock_is_off());
+  coordinator_.SetClockIsOff(clock_.is_off());
   GivePages(turn);
 }
 
@@ -432,7 +433,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
     replica_.holdings().LayoutsChanged();
     exchange_.LayoutsChanged(turn);
     dropper_.LayoutsChanged(turn);
-    stable_cut_.LayoutsChanged(turn);
+    heartbeats_.OnReplicasChanged(turn);
   }
   movement_.LayoutsChanged(turn);
   refill_.LayoutsChanged(turn);

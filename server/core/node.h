@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "server/core/base/headroom.h"
-#include "server/core/base/step_filter.h"
 #include "server/core/coordinator/coordinator.h"
+#include "server/core/heartbeat/heartbeat_job.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/movement/catch_up.h"
@@ -77,9 +77,10 @@ class Node {
   const ChangeFeed& feed() const { return feed_; }
   const RegisterAcceptor& acceptor() const { return acceptor_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
-  const AgreedClock& clock() const { return clock_; }
+  const AgreedClock& clock() const { return clock_.agreed(); }
+  const ClusterClock& cluster_clock() const { return clock_; }
   // The time of day that this node goes by at that reading of its machine's clocks, in ms since 1970.
-  uint64_t TimeMs(Now reading) const { return clock_.StartOfTtlMs(step_filter_.Filtered(reading)); }
+  uint64_t TimeMs(Now reading) const { return clock_.TimeMs(reading); }
   const Layouts& layouts() const { return layouts_; }
   // False after a start, until the node knows that it belongs to the cluster and that its store is no older
   // copy, or nobody could be asked.
@@ -109,7 +110,7 @@ class Node {
   // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
   static void ForEachJob(auto& node, auto visit) {
     [&](auto&... job) { (visit(job), ...); }(node.moved_, node.refilled_, node.refill_, node.exchange_,
-                                             node.vetter_, node.handoff_, node.stable_cut_, node.collector_,
+                                             node.vetter_, node.handoff_, node.heartbeats_, node.collector_,
                                              node.dropper_, node.movement_, node.catch_up_, node.parting_);
   }
 
@@ -148,8 +149,7 @@ class Node {
   Headroom headroom_;
   Replica replica_;
   PageIntake intake_{replica_};
-  StepFilter step_filter_;
-  AgreedClock clock_;
+  ClusterClock clock_;
   RegisterAcceptor acceptor_;
   Restarts restarts_;
   Coordinator coordinator_;
@@ -157,6 +157,7 @@ class Node {
   Vetter vetter_;
   Handoff handoff_;
   StableCut stable_cut_;
+  HeartbeatJob heartbeats_;
   Collector collector_;
   Dropper dropper_;
   TransferPace taking_;

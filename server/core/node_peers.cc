@@ -15,10 +15,10 @@ namespace gyre {
 bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (input.from == config_.self) return true;
   if (rolled_back() || layouts_.GaveUp(input.from)) return false;
-  const auto* const state = std::get_if<peer::CutState>(&input.message.body);
+  const auto* const heartbeat = std::get_if<peer::Heartbeat>(&input.message.body);
   // The promise of a take-over may come from an older copy of the disk, which any peer's cut must still show.
-  if (state == nullptr) return !awaits_first_cut() && !layouts_.Abandons(input.from);
-  if (stable_cut_.ShowsOlderCopy(turn, *state)) {
+  if (heartbeat == nullptr) return !awaits_first_cut() && !layouts_.Abandons(input.from);
+  if (stable_cut_.ShowsOlderCopy(turn, heartbeat->cuts)) {
     // The later layout may say that this node has left, and the cut went on without it.
     if (input.layout.epoch > mark().epoch) return false;
     if (!stable_cut_.joins()) {
@@ -132,10 +132,10 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                        turn, {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
                  },
                  [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
-                 [&](peer::CutState& state) {
-                   restarts_.Heard(turn, from, op, state, coordinator_.next_op(), up_);
-                   replica_.expected_hints().OnHeartbeat(turn, from, state.owes_hints);
-                   stable_cut_.Receive(turn, from, input.layout.fence, op, state);
+                 [&](peer::Heartbeat& heartbeat) {
+                   restarts_.Heard(turn, from, op, heartbeat.notices, coordinator_.next_op(), up_);
+                   replica_.expected_hints().OnHeartbeat(turn, from, heartbeat.notices.owes_hints);
+                   heartbeats_.OnHeartbeat(turn, from, input.layout.fence, op, heartbeat);
                    catch_up_.HeardOfEpoch(from, input.layout.epoch);
                  },
                  [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
@@ -153,7 +153,7 @@ void Node::StepPeerUp(const Turn& turn, NodeId node) {
   exchange_.Wake(turn);  // it may have missed something
   replica_.expected_hints().OnPeerUp(turn);
   handoff_.PeerUp(turn, node);
-  stable_cut_.PeerUp(turn, node);
+  heartbeats_.OnPeerUp(turn, node);
   catch_up_.PeerUp(turn, node);
 }
 
@@ -163,7 +163,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   if (up_.erase(node) == 0 && !was_stopping) return;
   links_.Broken(node);
   replica_.expected_hints().OnPeerLost(turn, node);
-  stable_cut_.PeerLost(node);
+  heartbeats_.OnPeerLost(node);
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);
   handoff_.PeerLost(node);
@@ -179,7 +179,7 @@ void Node::StepAnnounceStop(const Turn& turn) {
   if (rolled_back() || layouts_.view == nullptr || restarts_.stopping()) return;
   restarts_.Stop(turn);
   for (const NodeId node : std::set(up_.begin(), up_.end())) {
-    if (node != turn.self) stable_cut_.PeerUp(turn, node);
+    if (node != turn.self) heartbeats_.Notify(turn, node);
   }
 }
 
@@ -187,7 +187,7 @@ void Node::TickRestarts(const Turn& turn) {
   for (const NodeId node : restarts_.TakeStayers(turn.now.steady)) StepPeerUp(turn, node);
   const auto any_before = [this](OpId op) { return coordinator_.AnyBefore(op); };
   for (const NodeId node : restarts_.Tick(turn.now.steady, any_before)) {
-    if (!rolled_back()) stable_cut_.PeerUp(turn, node);
+    if (!rolled_back()) heartbeats_.Notify(turn, node);
   }
 }
 

@@ -244,8 +244,8 @@ void Lane::Publish(Now now) {
   numbers_.rows_healed = node_.replica().rows_healed();
   numbers_.hints_refused = node_.replica().hints_refused();
   numbers_.hints_counted = node_.handoff().counted();
-  numbers_.clock_offset_ms = node_.stable_cut().clock_offset_ms();
-  numbers_.clock_is_off = node_.stable_cut().clock_is_off();
+  numbers_.clock_offset_ms = node_.cluster_clock().offset_ms();
+  numbers_.clock_is_off = node_.cluster_clock().is_off();
   numbers_.clock_is_checked = node_.clock().checked();
   const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter, uint64_t tolerance_ms) {
     return MillisOfCounter(counter) > time_ms + tolerance_ms ? MillisOfCounter(counter) - time_ms : 0;

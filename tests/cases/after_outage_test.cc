@@ -23,7 +23,7 @@ struct AfterOutage : testing::Test {
   }
 
   static bool IsRepair(const Message& message) {
-    return !std::holds_alternative<peer::CutState>(message.body) && KindOf(message.op) != OpKind::kCall;
+    return !std::holds_alternative<peer::Heartbeat>(message.body) && KindOf(message.op) != OpKind::kCall;
   }
 
   // The node that has the values answers last, and no repair brings them.

@@ -14,7 +14,7 @@ struct BelowN {
   // The node counts as up, but no row reaches it or comes from it.
   void Mute(size_t node) {
     cluster.SetFilter([node](size_t from, size_t to, const Message& message) {
-      return (from != node && to != node) || std::holds_alternative<peer::CutState>(message.body);
+      return (from != node && to != node) || std::holds_alternative<peer::Heartbeat>(message.body);
     });
   }
   void LoseDisk(size_t node) {

@@ -9,7 +9,7 @@ namespace {
 // The cluster begins to shrink to node 0, which is down. Node 0 then runs for a second, and hears no cut.
 void StartAsLastMember(ScriptedCluster& cluster) {
   cluster.SetFilter([](size_t, size_t to, const Message& message) {
-    return to != 0 || !std::holds_alternative<peer::CutState>(message.body);
+    return to != 0 || !std::holds_alternative<peer::Heartbeat>(message.body);
   });
   cluster.BeginMove(cluster.WithMembers({0}));
   cluster.Start(0);

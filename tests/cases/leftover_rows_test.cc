@@ -65,8 +65,8 @@ TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
   // Real members confirm no new cut until such a newcomer has handed over. A scripted cluster would go on.
   const uint64_t confirmed = cluster.core(2).replica().cuts().heard_of;
   cluster.SetFilter([confirmed](size_t, size_t, const Message& message) {
-    const auto* const state = std::get_if<peer::CutState>(&message.body);
-    return state == nullptr || state->confirmed <= confirmed;
+    const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
+    return state == nullptr || state->cuts.confirmed <= confirmed;
   });
   cluster.AbortMove();
   LoseTheDiskOfNode1();

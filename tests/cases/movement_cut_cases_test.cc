@@ -80,8 +80,8 @@ TEST(CasesE, WhatANodeKeptFromBeforeItLeftIsErasedWhenItIsGivenTheRangeAgain) {
 // Only node 3 hears that all have exchanged. So its cut passes every key, and the others hold none.
 void PutTheCutOfNode3Ahead(Moving& m) {
   m.cluster.SetFilter([](size_t, size_t to, const Message& message) {
-    const auto* const state = std::get_if<peer::CutState>(&message.body);
-    return to == 3 || state == nullptr || state->exchanged == 0;
+    const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
+    return to == 3 || state == nullptr || state->cuts.exchanged == 0;
   });
   const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().cut; };
   uint64_t newest = 0;

@@ -42,8 +42,8 @@ sim::SimNode::Copy CopyWithLostWrite(ScriptedCluster& c, const PutCall& put) {
 void RaiseTheCutButNotThatOfAll(ScriptedCluster& c) {
   const uint64_t cut = c.node(2).DurableCuts().cut;
   c.SetFilter([cut](size_t from, size_t, const Message& message) {
-    const auto* const state = std::get_if<peer::CutState>(&message.body);
-    return state == nullptr || from != 2 || state->cut <= cut;
+    const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
+    return state == nullptr || from != 2 || state->cuts.cut <= cut;
   });
   ASSERT_TRUE(c.RunUntil(
       [&] { return c.core(0).replica().cuts().cut > cut && c.core(1).replica().cuts().cut > cut; }));
@@ -97,7 +97,7 @@ TEST(SetBackDisk, AnswersNobodyBeforeAMemberHasToldItsCut) {
   const sim::SimNode::Copy copy = c.node(2).CopyDisk();
   DeleteAndCollect(c, "k");
   c.SetFilter([](size_t, size_t to, const Message& message) {
-    return to != 2 || !std::holds_alternative<peer::CutState>(message.body);
+    return to != 2 || !std::holds_alternative<peer::Heartbeat>(message.body);
   });
   SetBack(c, 2, copy);
   c.Run(Seconds(1));
@@ -400,7 +400,7 @@ TEST(SetBackDisk, IsNotSuspectedOfANewcomerThatHasWaitedLong) {
   ScriptedCluster c({.nodes = 4, .members = 3});
   c.Run(Seconds(60) + Millis(100));
   c.SetFilter([](size_t, size_t to, const Message& message) {
-    return to != 3 || !std::holds_alternative<peer::CutState>(message.body);
+    return to != 3 || !std::holds_alternative<peer::Heartbeat>(message.body);
   });
   c.BeginMove(c.WithMembers({0, 1, 2, 3}));
   c.Run(Seconds(2));

@@ -115,7 +115,7 @@ TEST_F(PutPageTest, APutCanRetryARowWhoseOutcomeIsUnknown) {
 
 TEST_F(PutPageTest, IsRefusedByANodeThatRefills) {
   cluster.SetFilter([](size_t, size_t, const Message& message) {
-    return std::holds_alternative<peer::CutState>(message.body);
+    return std::holds_alternative<peer::Heartbeat>(message.body);
   });
   cluster.Kill(0);
   cluster.node(0).LoseDisk();

@@ -18,7 +18,7 @@ struct Restarting : testing::Test {
     cluster.Run(Millis(100));
     cluster.Put(1, {.key = "k", .value = "second"});
     cluster.SetFilter([](size_t, size_t, const Message& message) {
-      return std::holds_alternative<peer::CutState>(message.body) || KindOf(message.op) == OpKind::kCall;
+      return std::holds_alternative<peer::Heartbeat>(message.body) || KindOf(message.op) == OpKind::kCall;
     });
     cluster.Start(0);
     cluster.Run(Seconds(2));
@@ -74,7 +74,7 @@ TEST_F(Restarting, APeerThatIsStillLinkedLongAfterItsNoticeCountsAsUp) {
   cluster.node(0).Push(AnnounceStop{});
   cluster.Run(Millis(10));
   cluster.SetFilter([](size_t from, size_t, const Message& message) {
-    return from != 0 || !std::holds_alternative<peer::CutState>(message.body);
+    return from != 0 || !std::holds_alternative<peer::Heartbeat>(message.body);
   });
   cluster.Run(Restarts::kStopMax - Seconds(1));
   EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(1, GetCall{.key = "k", .r = kAll}).status));

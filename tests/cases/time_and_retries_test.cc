@@ -70,7 +70,7 @@ TEST_F(LocksAndClocks, LocksWorkAMinuteAfterSplitClocksAreCorrectedAsTheErrorAdv
 TEST_F(LocksAndClocks, ALockThatIsGrantedAfterAPauseIsWhole) {
   cluster.Run(Seconds(2));
   hold = [this](size_t, size_t to, const Message& message) {
-    return to == a && std::holds_alternative<peer::CutState>(message.body);
+    return to == a && std::holds_alternative<peer::Heartbeat>(message.body);
   };
   cluster.Run(Seconds(8));
   held.resize(2);  // the oldest of each peer is read first, and the call comes next

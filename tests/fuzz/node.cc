@@ -29,7 +29,8 @@ class World {
     for (const NodeId peer : {kB, kC}) Step(PeerUp{peer});
     Advance({});
     // So that it may mint.
-    Hear(kB, 1, peer::CutState{.wall_ms = kWallMs, .ready = 1, .steady = now_.steady, .echo = now_.steady});
+    Hear(kB, 1,
+         peer::Heartbeat{{.ready = 1}, {.wall_ms = kWallMs, .steady = now_.steady, .echo = now_.steady}});
     Call(PutCall{.key = "cart", .value = "milk"});
     Call(PutCall{.keyspace = "last", .key = "cart", .value = "bread", .write_id = {1, 1}, .retry = true});
     Call(DeleteCall{.key = "cart"});

@@ -287,7 +287,7 @@ void Peers() {
   Peer("compare-rows-reply", peer::CompareRowsReply{{}, end, {KeyOf("cart")}, rows, kNow});
   Peer("row-without-record", peer::FetchPageReply{{}, {{KeyOf("cart"), nullptr}}, true});
   Peer("unequal-slice-twice", peer::CompareSumsReply{{1, 1}, false, false});
-  Peer("cut-state", peer::CutState{1'700'000'000'000, kNow, kNow, kNow, kNow, kNow, true});
+  Peer("cut-state", peer::Heartbeat{{kNow, kNow, kNow, kNow, kNow, true}, {1'700'000'000'000}});
 
   const auto request = [](const std::string& name, auto fill) {
     v1::SessionRequest wire;

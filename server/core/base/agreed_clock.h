@@ -1,5 +1,5 @@
 // The time of day for timestamps, expiry and ballots. A node does not trust its own clock for that, because
-// it may be minutes wrong after a boot. It goes by the median of the members' clocks (repair/peer_clocks.h).
+// it may be minutes wrong after a boot. It goes by the median of the members' clocks (ClusterClock).
 //
 // What is known of that median is held against the steady clock. So a jump of the node's own clock shows at
 // once, and the node still knows the time when the other members are gone.

@@ -10,7 +10,7 @@ void Restarts::Stop(const Turn& turn) {
   awaited_.erase(turn.self);
 }
 
-void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::CutState& state, OpId next_op,
+void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::Notices& state, OpId next_op,
                      absl::flat_hash_set<NodeId>& up) {
   if (state.releases) awaited_.erase(from);
   if (restarted_ && heard_.insert(from).second && state.owes_hints) Started(turn);  // a link that came late
@@ -58,7 +58,7 @@ std::optional<Micros> Restarts::next_deadline() const {
   return next;
 }
 
-void Restarts::Stamp(NodeId to, peer::CutState& state) const {
+void Restarts::Stamp(NodeId to, peer::Notices& state) const {
   const auto leaver = leavers_.find(to);
   state.stopping = stopping();
   state.releases = leaver != leavers_.end() && leaver->second.released;

@@ -41,7 +41,7 @@ class Restarts {
 
   // `op` is that of the message, and `next_op` that of this node's next call. Keeps `up` free of the peers
   // that stop.
-  void Heard(const Turn& turn, NodeId from, OpId op, const peer::CutState& state, OpId next_op,
+  void Heard(const Turn& turn, NodeId from, OpId op, const peer::Notices& state, OpId next_op,
              absl::flat_hash_set<NodeId>& up);
   // The link has broken. True: that peer had said that it stops.
   bool PeerLost(NodeId node);
@@ -51,7 +51,7 @@ class Restarts {
   std::vector<NodeId> TakeStayers(Micros now);
   std::optional<Micros> next_deadline() const;
   // Adds what `to` must know.
-  void Stamp(NodeId to, peer::CutState& state) const;
+  void Stamp(NodeId to, peer::Notices& state) const;
 
   // That peer stops, but waits for this call.
   bool WaitsFor(NodeId node, OpId op) const {

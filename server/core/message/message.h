@@ -167,30 +167,40 @@ struct CompareRowsReply {
   uint64_t cut = 0;                               // the stable cut under which these were read
 };
 
-// What a node says of stable cuts (stable_cut.h). Each number is a counter, and stays true once it was said,
-// but for the cut of a node that loses its store.
-struct CutState {
-  uint64_t wall_ms = 0;  // its clock
-  uint64_t ready = 0;    // its clock is above this
-  uint64_t confirmed =
-      0;  // it has promised to take nothing at or below this, but as a replica from a replica
-  uint64_t exchanged = 0;  // since all confirmed this, it exchanged with every replica above it
-  uint64_t cut = 0;        // it holds this cut
-  uint64_t all = 0;        // it knows that all members held this
-  bool filling = false;
-  uint64_t kept_cut = 0;  // while it fills only the ranges that it gains: it holds this cut for the others
-  // For peer_clocks.h; zero: none.
-  Micros steady = {};  // the sender's steady clock
-  Micros echo = {};    // the receiver's, as it last told it, plus the time since that was heard
-  // For coordinator/restarts.h and replica/expected_hints.h.
-  bool stopping = false;    // begin nothing more with the sender
-  bool releases = false;    // the receiver stops, and no call of the sender needs it any more
-  bool owes_hints = false;  // to the receiver; also while the sender is still counting its hints
-  uint64_t ahead = 0;       // The highest counter that it knows of, if that lies in the future.
-  // The bounds of the time that the sender has checked, at the moment of `wall_ms`. Zero: it lends none.
+// A member's progress in the stages of the stable cut (stable_cut.h). Each number is a timestamp, and stays
+// true once it was reported, except for the cut of a node that loses its store.
+struct CutReport {
+  uint64_t ready = 0;
+  uint64_t confirmed = 0;
+  uint64_t exchanged = 0;
+  uint64_t cut = 0;
+  uint64_t gc_watermark = 0;  // The sender knows that all members have held this cut.
+  bool incomplete = false;    // The sender is refilling, or has pending ranges. Its `cut` is then 0.
+  uint64_t kept_cut = 0;      // While the sender has pending ranges, it holds this cut for the other ranges.
+};
+// A reading of the sender's clocks (heartbeat/peer_clocks.h). A field that is zero is absent.
+struct ClockSample {
+  uint64_t wall_ms = 0;
+  Micros steady = {};
+  Micros echo = {};    // The receiver's last `steady`, plus the time since the sender received it.
+  uint64_t ahead = 0;  // The highest timestamp that the sender knows of, if that lies in the future.
+  // The bounds of the time that the sender has checked, at the moment of `wall_ms`.
   uint64_t checked_least_ms = 0;
   uint64_t checked_most_ms = 0;
 };
+// For coordinator/restarts.h and replica/expected_hints.h.
+struct Notices {
+  bool stopping = false;    // The receiver must start no further call with the sender.
+  bool releases = false;    // The receiver is stopping, and no call of the sender needs it any more.
+  bool owes_hints = false;  // The sender holds hints for the receiver, or is still counting its hints.
+};
+// The first message on each link, and then a regular one. Its name on the wire is CutState.
+struct Heartbeat {
+  CutReport cuts = {};
+  ClockSample clock = {};
+  Notices notices = {};
+};
+
 // The part of the space budget that a round needs.
 enum class Room : uint8_t { kDeletes = 1, kPuts = 2 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
@@ -226,7 +236,7 @@ struct Message {
   OpId op = 0;
   std::variant<peer::Forward, peer::ForwardReply, peer::StoreRow, peer::StoreReply, peer::FetchRow,
                peer::FetchReply, peer::FetchPage, peer::FetchPageReply, peer::CompareSums,
-               peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::CutState,
+               peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::Heartbeat,
                peer::Propose, peer::Vote, peer::Reach, peer::StorePage, peer::CancelPoll>
       body;
 };

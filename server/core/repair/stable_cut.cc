@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "ring/frozen_phrases.h"
-#include "server/core/layout/neighbours.h"
+#include "server/core/layout/active_members.h"
 
 namespace gyre {
 namespace {
@@ -16,18 +16,6 @@ namespace {
 constexpr uint64_t kSlowClockMs = 10'000;
 constexpr uint64_t kSlowReadyMs = 2000;
 constexpr char kHoldsWrites[] = "it has yet to confirm that its earlier writes and hints are delivered";
-
-std::vector<NodeId> MembersOf(const Turn& turn) {
-  std::vector<NodeId> nodes;
-  for (const Member& member : turn.view()->layout.members) nodes.push_back(member.id);
-  if (turn.layouts.other != nullptr) {
-    for (const Member& member : turn.layouts.other->layout.members) {
-      if (turn.view()->ring.IndexOf(member.id) < 0) nodes.push_back(member.id);
-    }
-  }
-  std::erase_if(nodes, [&](NodeId node) { return turn.layouts.GaveUp(node); });
-  return nodes;
-}
 
 // It was a member before the movement, if there is one.
 bool IsOldMember(const Turn& turn) {
@@ -40,17 +28,11 @@ bool IsOldMember(const Turn& turn) {
 // and neither knows yet how far the cut has got.
 bool JoinsRegion(const Turn& turn, NodeId node) { return turn.spans_regions() && turn.layouts.Joins(node); }
 
-bool SameNews(const peer::CutState& a, const peer::CutState& b) {
-  return a.confirmed == b.confirmed && a.exchanged == b.exchanged && a.cut == b.cut && a.all == b.all &&
-         a.filling == b.filling;
-}
-
 }  // namespace
 
-StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts)
+StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, const Parts& parts)
     : parts_(parts),
       drift_ms_(drift_ms),
-      next_op_(first_op),
       readiness_(marks.confirmed, parts.replica.clock().last_counter()),
       marks_(marks),
       sent_(marks) {
@@ -62,25 +44,18 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, co
   if (marks_.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
 }
 
-void StableCut::Tick(const Turn& turn) {
+void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due_soon) {
   const bool filling = parts_.replica.filling() || parts_.replica.holdings().gaining();
-  const bool filled = std::exchange(was_filling_, filling) && !filling;
-  if (turn.now.steady < next_at_ && !filled) return;
-  next_at_ = turn.now.steady + kEvery;
-  if (turn.view() == nullptr) return;
-  self_.filling = filling;
+  self_.incomplete = filling;
   self_.confirmed = marks_.confirmed;
   self_.cut = filling ? 0 : marks_.cut;
   self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
-  self_.all = parts_.replica.cuts().all;
+  self_.gc_watermark = parts_.replica.cuts().all;
   if (parts_.handoff.counted() && parts_.replica.holds_no_data_hints())
     readiness_.Advance(turn, parts_.coordinator);
-  if (turn.now.steady >= publish_at_)
-    self_.ready = readiness_.Ready(turn, parts_.step_filter.step_ms(), drift_ms_);
-  // Where messages are rare, a promise is made a little before the next one, which then tells of it.
-  const Micros lead = IsLarge(turn.view()->layout) ? kEvery : Micros{};
-  if (turn.now.steady + lead >= publish_at_) {
+  if (heartbeat_due) self_.ready = readiness_.Ready(turn, parts_.step_filter.step_ms(), drift_ms_);
+  if (heartbeat_due_soon) {
     if (turn.layouts.cut_rests() || hands_over_) {
       candidate_ = 0;
     } else {
@@ -88,8 +63,8 @@ void StableCut::Tick(const Turn& turn) {
     }
     if (!on_its_way_ && sent_ != marks_ && parts_.replica.health().ok()) Persist(turn);  // a batch failed
   }
-  parts_.exchange.Confirmed(Least(turn, &peer::CutState::confirmed));
-  uint64_t exchanged = Least(turn, &peer::CutState::exchanged);
+  parts_.exchange.Confirmed(Least(turn, &peer::CutReport::confirmed));
+  uint64_t exchanged = Least(turn, &peer::CutReport::exchanged);
   if (first_candidate_ == 0 || exchanged < first_candidate_) exchanged = 0;  // with an earlier life
   // What one replica holds all of its range have exchanged for: a newcomer has what the one before it had,
   // and takes its cut with it. Else what it gives on later would pass for older than what the others let go.
@@ -104,28 +79,14 @@ void StableCut::Tick(const Turn& turn) {
   }
   HearCuts(turn);
   assert(parts_.replica.cuts().BrokenOrder().empty());
-  self_.all = parts_.replica.cuts().all;
-  const bool urgent =
-      IsLarge(turn.view()->layout) ? filling != published_.filling : !SameNews(self_, published_);
-  if (turn.now.steady >= publish_at_ || urgent) Publish(turn);
-  blockers_ = FindBlockers(turn);
-  clock_offset_ms_ = clocks_.OffsetMs(turn.now, MembersOf(turn)) + parts_.step_filter.step_ms();
-  AgreeOnTime(turn);
-  next_at_ = std::min(publish_at_, turn.now.steady + kEvery);
-}
-
-void StableCut::AgreeOnTime(const Turn& turn) {
-  const std::vector<NodeId> members = MembersOf(turn);
-  StepFilter& filter = parts_.step_filter;
-  if (clocks_.ConfirmStep(turn.now, filter.step_ms(), members, parts_.clock)) filter.Follow();
-  clocks_.Agree(filter.Filtered(turn.now), turn.self, members, parts_.clock);
+  self_.gc_watermark = parts_.replica.cuts().all;
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
 void StableCut::Confirm(const Turn& turn) {
   if (on_its_way_) return;
   if (candidate_ == 0) {
-    const uint64_t ready = Least(turn, &peer::CutState::ready);
+    const uint64_t ready = Least(turn, &peer::CutReport::ready);
     if (ready <= marks_.confirmed || !parts_.handoff.knows_all()) return;
     candidate_ = ready;
     parts_.replica.holdings().MintAbove(ready);  // The promise will not wait for later operations.
@@ -152,7 +113,6 @@ void StableCut::Persist(const Turn& turn) {
 
 void StableCut::Committed(const CutMarks& marks, bool ok) {
   on_its_way_ = false;
-  next_at_ = {};
   if (!ok) return;
   marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut),
             std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused),
@@ -160,23 +120,18 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
   parts_.replica.holdings().Hold(marks_.cut);
 }
 
-void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state) {
-  Member& member = members_[from];
-  if (op <= member.op) return;
-  // A newcomer forgets what it has heard before, and neither writes nor votes until it is told again.
-  const bool has_joined = member.fence != fence && IsLarge(turn.view()->layout) && turn.layouts.Joins(from);
-  member = {op, fence, state};
-  parts_.replica.clock().NoteCounter(state.ahead);
-  parts_.replica.holdings().PeerHolds(from, state.filling ? state.kept_cut : state.cut);
-  if ((clocks_.Heard(turn.now, from, state) || has_joined) && turn.Up(from)) PeerUp(turn, from);
-  // To look at all members for each message would cost the square of their number. The next tick does that.
-  if (IsLarge(turn.view()->layout) && parts_.clock.checked()) {
-    HearCutsOf(turn, state);
+bool StableCut::Receive(NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat) {
+  const peer::CutReport& state = heartbeat.cuts;
+  parts_.replica.holdings().PeerHolds(from, state.incomplete ? state.kept_cut : state.cut);
+  return std::exchange(members_[from], Member{op, fence, state, heartbeat.clock.wall_ms}).fence != fence;
+}
+
+void StableCut::Learn(const Turn& turn, const peer::CutReport* only) {
+  if (only != nullptr) {
+    HearCutsOf(turn, *only);
     NoteCuts(turn);
   } else {
-    AgreeOnTime(turn);
     HearCuts(turn);
-    next_at_ = std::min(next_at_, turn.now.steady + kSoon);
   }
   if (IsOldMember(turn)) joins_ = false;
 }
@@ -185,32 +140,25 @@ bool StableCut::IsExcused() const {
   return joins_ || parts_.replica.filling() || parts_.replica.holdings().gaining();
 }
 
-bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutState& state) const {
+bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutReport& state) const {
   return turn.layouts.HasMember(turn.self) && !parts_.replica.filling() &&
-         state.all > std::max(sent_.cut, sent_.excused);
-}
-
-// A newcomer may have fetched all before the next round, and takes the cut of those that it has heard by
-// then.
-void StableCut::PeerUp(const Turn& turn, NodeId node) {
-  if (published_.wall_ms != 0) return Tell(turn, node, next_op_++);
-  next_at_ = publish_at_ = {};
+         state.gc_watermark > std::max(sent_.cut, sent_.excused);
 }
 
 void StableCut::HearCuts(const Turn& turn) {
-  parts_.replica.holdings().AllHold(Least(turn, &peer::CutState::cut));
+  parts_.replica.holdings().AllHold(Least(turn, &peer::CutReport::cut));
   for (const auto& [node, member] : members_) HearCutsOf(turn, member.state);
   NoteCuts(turn);
 }
 
-void StableCut::HearCutsOf(const Turn& turn, const peer::CutState& state) {
+void StableCut::HearCutsOf(const Turn& turn, const peer::CutReport& state) {
   Replica& replica = parts_.replica;
   // No cut was ever ahead of any member's clock: nothing is collected by one that is.
   const uint64_t present = CounterOfMillis(turn.now.wall_ms + drift_ms_);
-  if (state.all <= present) replica.holdings().AllHold(state.all);
-  replica.holdings().SomeMemberCollects(state.all);
+  if (state.gc_watermark <= present) replica.holdings().AllHold(state.gc_watermark);
+  replica.holdings().SomeMemberCollects(state.gc_watermark);
   // This node's clock may have gone back: it mints above whatever it is told.
-  replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.all}));
+  replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.gc_watermark}));
 }
 
 void StableCut::NoteCuts(const Turn& turn) {
@@ -246,7 +194,7 @@ void StableCut::CheckStrays(const Turn& turn) {
     if (member == members_.end() || member->second.fence != fence_) {
       all_said = all_said && turn.layouts.GaveUp(old.id);
     } else {
-      told = told || !member->second.state.filling || member->second.state.kept_cut != 0;
+      told = told || !member->second.state.incomplete || member->second.state.kept_cut != 0;
     }
   }
   if (!told && !all_said) return;
@@ -255,7 +203,6 @@ void StableCut::CheckStrays(const Turn& turn) {
 }
 
 void StableCut::LayoutsChanged(const Turn& turn) {
-  AgreeOnTime(turn);
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.holdings().DoubtMintFloor();
@@ -275,7 +222,6 @@ void StableCut::LayoutsChanged(const Turn& turn) {
   // What it heard as a stranger may be weeks old, and would excuse it from too little. So the others tell a
   // newcomer their cuts at once.
   if (was_stranger) members_.clear();
-  if (turn.layouts.moving()) next_at_ = publish_at_ = {};
   const size_t given_up = turn.view()->layout.given_up.size();
   if (std::exchange(given_up_, given_up) == given_up) return;
   gave_up_at_ = turn.view()->layout.epoch;
@@ -290,12 +236,12 @@ bool StableCut::LearnMintFloor(const Turn& turn) {
 
 bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
   bool all_said = true;
-  for (const NodeId node : MembersOf(turn)) {
+  for (const NodeId node : ActiveMembers(turn.layouts)) {
     if (node == turn.self) continue;
     const auto member = members_.find(node);
     if (member == members_.end()) {
       all_said = false;
-    } else if (!member->second.state.filling && !JoinsRegion(turn, node)) {
+    } else if (!member->second.state.incomplete && !JoinsRegion(turn, node)) {
       return true;
     }
   }
@@ -305,7 +251,6 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
 void StableCut::Filled(const Turn& turn) {
   sent_.cut = marks_.cut = CutOfSources(turn);
   parts_.replica.holdings().HoldAfterRefill(marks_.cut);
-  next_at_ = {};
   Persist(turn);
 }
 
@@ -324,7 +269,7 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
   std::vector<uint64_t> cuts(view->ring.members().size());
   for (const auto& [node, member] : members_) {
     const int index = view->ring.IndexOf(node);
-    if (index >= 0 && !member.state.filling) cuts[index] = member.state.cut;
+    if (index >= 0 && !member.state.incomplete) cuts[index] = member.state.cut;
   }
   std::set<Copies> seen;
   std::optional<uint64_t> least;
@@ -339,57 +284,33 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
   return least.value_or(0);
 }
 
-uint64_t StableCut::Least(const Turn& turn, uint64_t peer::CutState::*number) const {
+uint64_t StableCut::Least(const Turn& turn, uint64_t peer::CutReport::*number) const {
   uint64_t least = std::numeric_limits<uint64_t>::max();
-  for (const NodeId node : MembersOf(turn)) {
+  for (const NodeId node : ActiveMembers(turn.layouts)) {
     if (node == turn.self) {
       least = std::min(least, self_.*number);
       continue;
     }
     const auto member = members_.find(node);
     if (member == members_.end()) return 0;
-    if (number == &peer::CutState::exchanged && member->second.fence != turn.view()->layout.fence) return 0;
+    if (number == &peer::CutReport::exchanged && member->second.fence != turn.view()->layout.fence) return 0;
     least = std::min(least, member->second.state.*number);
   }
   return least == std::numeric_limits<uint64_t>::max() ? 0 : least;  // all members are given up
 }
 
-void StableCut::Publish(const Turn& turn) {
-  self_.wall_ms = turn.now.wall_ms;
-  published_ = self_;
-  publish_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kEvery);
-  for (const NodeId node : MembersOf(turn)) {
-    if (node != turn.self && turn.Up(node)) Tell(turn, node, next_op_);
-  }
-  ++next_op_;
-}
-
-void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
-  peer::CutState state = published_;
-  clocks_.Stamp(turn.now, node, state);
-  if (turn.view() != nullptr && !turn.view()->layout.regions.empty())
-    PeerClocks::Lend(turn.now, parts_.clock, state);
-  parts_.restarts.Stamp(node, state);
-  if (const uint64_t newest = parts_.replica.clock().newest();
-      newest > CounterOfMillis(turn.time_ms + drift_ms_))
-    state.ahead = newest;
-  // While hints are being counted, more may follow for any node.
-  const std::map<NodeId, HintCount>& hints = parts_.replica.hints();
-  state.owes_hints = parts_.handoff.counted() ? hints.contains(node) : !hints.empty();
-  turn.Send(node, op, state);
-}
-
 // Empty if that member's `ready` keeps up with the time.
 std::optional<StableCut::Blocker> StableCut::WhyNotReady(const Turn& turn, NodeId node,
-                                                         const peer::CutState& state) const {
-  if (state.wall_ms + drift_ms_ + kSlowClockMs < turn.time_ms)
+                                                         const peer::CutReport& state) const {
+  const uint64_t wall_ms = node == turn.self ? broadcast_ms_ : members_.at(node).wall_ms;
+  if (wall_ms + drift_ms_ + kSlowClockMs < turn.time_ms)
     return Blocker{node, frozen::kClockBehind, Blocker::Kind::kClockBehind};
-  if (MillisOfCounter(state.confirmed) > std::max(turn.time_ms, state.wall_ms) + drift_ms_ + kSlowClockMs)
+  if (MillisOfCounter(state.confirmed) > std::max(turn.time_ms, wall_ms) + drift_ms_ + kSlowClockMs)
     return Blocker{node, std::string(frozen::kCutInFuture) + "; see docs/operating/clocks.md",
                    Blocker::Kind::kCutInFuture};
   if (state.ready == 0 && state.confirmed != 0)
     return Blocker{node, "it has started after a long stop, and checks its clock"};
-  const uint64_t expected_ms = std::min(state.wall_ms, turn.time_ms);
+  const uint64_t expected_ms = std::min(wall_ms, turn.time_ms);
   if (MillisOfCounter(state.ready) + drift_ms_ + kSlowReadyMs < expected_ms)
     return Blocker{node, kHoldsWrites};
   return std::nullopt;
@@ -397,19 +318,19 @@ std::optional<StableCut::Blocker> StableCut::WhyNotReady(const Turn& turn, NodeI
 
 std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const {
   std::vector<Blocker> blockers;
-  const auto state = [&](NodeId node) -> const peer::CutState* {
+  const auto state = [&](NodeId node) -> const peer::CutReport* {
     if (node == turn.self) return &self_;
     const auto member = members_.find(node);
     return member == members_.end() ? nullptr : &member->second.state;
   };
-  const std::vector<NodeId> members = MembersOf(turn);
+  const std::vector<NodeId> members = ActiveMembers(turn.layouts);
   for (const NodeId node : members) {
-    const peer::CutState* const said = state(node);
+    const peer::CutReport* const said = state(node);
     if (!turn.Up(node)) {
       blockers.push_back({node, "it is down"});
     } else if (said == nullptr) {
       blockers.push_back({node, "it has not reported to this node yet"});
-    } else if (said->filling) {
+    } else if (said->incomplete) {
       blockers.push_back({node, turn.layouts.moving() ? "it is fetching its new ranges in a rebalance"
                                                       : "it is refilling a lost store"});
     }
@@ -432,15 +353,15 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
   }
   if (!blockers.empty()) return blockers;
   struct Step {
-    uint64_t peer::CutState::*before;
-    uint64_t peer::CutState::*number;
+    uint64_t peer::CutReport::*before;
+    uint64_t peer::CutReport::*number;
     const char* why;
   };
   static constexpr Step kSteps[] = {
-      {&peer::CutState::ready, &peer::CutState::confirmed, kHoldsWrites},
-      {&peer::CutState::confirmed, &peer::CutState::exchanged,
+      {&peer::CutReport::ready, &peer::CutReport::confirmed, kHoldsWrites},
+      {&peer::CutReport::confirmed, &peer::CutReport::exchanged,
        "it has yet to finish anti-entropy with the other replicas"},
-      {&peer::CutState::exchanged, &peer::CutState::cut,
+      {&peer::CutReport::exchanged, &peer::CutReport::cut,
        "it has yet to save the garbage-collection watermark"},
   };
   for (const Step& step : kSteps) {

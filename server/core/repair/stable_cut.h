@@ -36,14 +36,12 @@
 #include <string>
 #include <vector>
 
-#include "server/core/base/agreed_clock.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/handoff.h"
-#include "server/core/repair/peer_clocks.h"
 #include "server/core/repair/readiness.h"
 #include "server/core/replica/replica.h"
 
@@ -57,21 +55,27 @@ class StableCut {
     const Coordinator& coordinator;
     Exchange& exchange;
     const Handoff& handoff;
-    StepFilter& step_filter;
-    AgreedClock& clock;
-    const Restarts& restarts;
+    const StepFilter& step_filter;
   };
 
   // `marks`: what the last life left on disk. `drift_ms`: how far apart clocks may be.
-  StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts);
+  StableCut(const CutMarks& marks, uint64_t drift_ms, const Parts& parts);
 
-  void Tick(const Turn& turn);
-  Micros next_deadline() const { return next_at_; }
+  void Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due_soon);
+  const peer::CutReport& report() const { return self_; }
+  void NoteBlockers(const Turn& turn, uint64_t broadcast_ms) {
+    broadcast_ms_ = broadcast_ms;
+    blockers_ = FindBlockers(turn);
+  }
+  bool IsNew(NodeId from, OpId op) { return op > members_[from].op; }
   // `fence`: of the sender's layouts. What it exchanged by others does not count: the replicas were others.
-  void Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state);
+  // Returns whether that has changed.
+  bool Receive(NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat);
+  // After Receive. Looks at all members' reports if `only` is null.
+  void Learn(const Turn& turn, const peer::CutReport* only);
   // What a peer says shows that this node's store is an older copy, unless the node joins(). To be asked
   // before Receive.
-  bool ShowsOlderCopy(const Turn& turn, const peer::CutState& state) const;
+  bool ShowsOlderCopy(const Turn& turn, const peer::CutReport& state) const;
   bool joins() const { return joins_; }
   // A node that joins has heard a member, and has on disk up to where it is excused.
   bool excuse_is_durable() const {
@@ -79,13 +83,8 @@ class StableCut {
   }
   // Whether a peer with a layout of that epoch refuses all nodes that are given up. Else it is not heard.
   bool Hears(uint64_t epoch) const { return epoch >= gave_up_at_; }
-  // It is told at once what was told last.
-  void PeerUp(const Turn& turn, NodeId node);
   // What it said is no news any more: its next life may say less.
-  void PeerLost(NodeId node) {
-    members_.erase(node);
-    clocks_.Forget(node);
-  }
+  void PeerLost(NodeId node) { members_.erase(node); }
   // A batch with `marks` ended.
   void Committed(const CutMarks& marks, bool ok);
   // The members are others. A new one mints nothing before it knows what they have promised.
@@ -110,40 +109,27 @@ class StableCut {
     bool operator==(const Blocker&) const = default;
   };
   const std::vector<Blocker>& blockers() const { return blockers_; }
-  // Of this node's clock, as PeerClocks has it.
-  int64_t clock_offset_ms() const { return clock_offset_ms_; }
-  bool clock_is_off() const {
-    return clock_offset_ms_ > static_cast<int64_t>(drift_ms_) ||
-           clock_offset_ms_ < -static_cast<int64_t>(drift_ms_);
-  }
 
  private:
-  static constexpr Micros kEvery = Seconds(1);
-  // In a large cluster the four numbers wait for the regular message. PeerClocks forgets a clock after two.
-  static constexpr Micros kLargeEvery = Millis(4500);
-  static constexpr Micros kSoon = Millis(50);
-
   struct Member {
     OpId op = 0;         // of the message that said so: one that was overtaken is no news
     uint64_t fence = 0;  // of the layouts by which it exchanged
-    peer::CutState state;
+    peer::CutReport state;
+    uint64_t wall_ms = 0;
   };
   // The lowest that any member says of `number`; 0 while one has said nothing.
-  uint64_t Least(const Turn& turn, uint64_t peer::CutState::*number) const;
+  uint64_t Least(const Turn& turn, uint64_t peer::CutReport::*number) const;
   // For a node that lost its store. It has forgotten what it promised, and its clock may have gone back
   // since: it learns from a member that has not lost its own, or hears that none is left. No cut that rests
   // on its old promise is above what such a member has confirmed.
   bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
-  std::optional<Blocker> WhyNotReady(const Turn& turn, NodeId node, const peer::CutState& state) const;
+  std::optional<Blocker> WhyNotReady(const Turn& turn, NodeId node, const peer::CutReport& state) const;
   bool IsExcused() const;
-  void AgreeOnTime(const Turn& turn);
   void Confirm(const Turn& turn);
   void Persist(const Turn& turn);
-  void Publish(const Turn& turn);
-  void Tell(const Turn& turn, NodeId node, OpId op) const;
   void HearCuts(const Turn& turn);
-  void HearCutsOf(const Turn& turn, const peer::CutState& state);
+  void HearCutsOf(const Turn& turn, const peer::CutReport& state);
   void NoteCuts(const Turn& turn);
   uint64_t CutOfFull(const Turn& turn);
   uint64_t CutOfSources(const Turn& turn);
@@ -152,7 +138,6 @@ class StableCut {
 
   const Parts parts_;
   const uint64_t drift_ms_;
-  OpId next_op_;
   Readiness readiness_;
   ReplicaRangesCache ranges_;
   CutMarks marks_;  // durable
@@ -166,15 +151,10 @@ class StableCut {
   size_t given_up_ = 0;           // nodes
   uint64_t gave_up_at_ = 0;       // the epoch at which this node learnt of the last of them
   uint64_t fence_ = 0;            // of the newest layout
-  bool was_filling_ = false;
   bool hands_over_ = false;
-  peer::CutState self_;
-  peer::CutState published_;
-  Micros publish_at_;
-  Micros next_at_;
+  peer::CutReport self_;
+  uint64_t broadcast_ms_ = 0;
   std::vector<Blocker> blockers_;
-  PeerClocks clocks_;
-  int64_t clock_offset_ms_ = 0;
   std::map<NodeId, Member> members_;  // that were heard of, without this node
 };
 

@@ -1,6 +1,6 @@
 // The watermarks by which a node decides what it may erase, refuse and write. Each is a counter (dot.h), and
-// has the same name here, on disk (CutMarks) and in messages (peer::CutState). docs/design/deletes.md has the
-// protocol.
+// has the same name here, on disk (CutMarks) and in messages (peer::CutReport). docs/design/deletes.md has
+// the protocol.
 //
 // These orders always hold:
 //

@@ -240,22 +240,21 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                     state.checked_least_ms(), state.checked_most_ms()}) > MillisOfCounter(kCounterMax)) {
         return Refused("a counter or a clock is out of range");
       }
-      message.body = peer::CutState{.wall_ms = state.wall_ms(),
-                                    .ready = state.ready(),
-                                    .confirmed = state.confirmed(),
-                                    .exchanged = state.exchanged(),
-                                    .cut = state.cut(),
-                                    .all = state.all(),
-                                    .filling = state.filling(),
-                                    .kept_cut = state.kept_cut(),
-                                    .steady = {static_cast<int64_t>(state.steady_us())},
-                                    .echo = {static_cast<int64_t>(state.echo_us())},
-                                    .stopping = state.stopping(),
-                                    .releases = state.releases(),
-                                    .owes_hints = state.owes_hints(),
-                                    .ahead = state.ahead(),
-                                    .checked_least_ms = state.checked_least_ms(),
-                                    .checked_most_ms = state.checked_most_ms()};
+      message.body = peer::Heartbeat{
+          {.ready = state.ready(),
+           .confirmed = state.confirmed(),
+           .exchanged = state.exchanged(),
+           .cut = state.cut(),
+           .gc_watermark = state.all(),
+           .incomplete = state.filling(),
+           .kept_cut = state.kept_cut()},
+          {.wall_ms = state.wall_ms(),
+           .steady = {static_cast<int64_t>(state.steady_us())},
+           .echo = {static_cast<int64_t>(state.echo_us())},
+           .ahead = state.ahead(),
+           .checked_least_ms = state.checked_least_ms(),
+           .checked_most_ms = state.checked_most_ms()},
+          {.stopping = state.stopping(), .releases = state.releases(), .owes_hints = state.owes_hints()}};
       return message;
     }
     case v1::PeerMessage::kPropose: {

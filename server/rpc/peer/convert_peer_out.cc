@@ -76,24 +76,24 @@ struct ToWire {
     FromRows(from.rows, *reply.mutable_rows());
     reply.set_cut(from.cut);
   }
-  void operator()(peer::CutState& from) const {
+  void operator()(peer::Heartbeat& from) const {
     v1::CutState& state = *to.mutable_cut_state();
-    state.set_wall_ms(from.wall_ms);
-    state.set_ready(from.ready);
-    state.set_confirmed(from.confirmed);
-    state.set_exchanged(from.exchanged);
-    state.set_cut(from.cut);
-    state.set_all(from.all);
-    state.set_filling(from.filling);
-    state.set_kept_cut(from.kept_cut);
-    state.set_stopping(from.stopping);
-    state.set_releases(from.releases);
-    state.set_ahead(from.ahead);
-    state.set_checked_least_ms(from.checked_least_ms);
-    state.set_checked_most_ms(from.checked_most_ms);
-    state.set_owes_hints(from.owes_hints);
-    state.set_steady_us(static_cast<uint64_t>(from.steady.value));
-    state.set_echo_us(static_cast<uint64_t>(from.echo.value));
+    state.set_ready(from.cuts.ready);
+    state.set_confirmed(from.cuts.confirmed);
+    state.set_exchanged(from.cuts.exchanged);
+    state.set_cut(from.cuts.cut);
+    state.set_all(from.cuts.gc_watermark);
+    state.set_filling(from.cuts.incomplete);
+    state.set_kept_cut(from.cuts.kept_cut);
+    state.set_wall_ms(from.clock.wall_ms);
+    state.set_steady_us(static_cast<uint64_t>(from.clock.steady.value));
+    state.set_echo_us(static_cast<uint64_t>(from.clock.echo.value));
+    state.set_ahead(from.clock.ahead);
+    state.set_checked_least_ms(from.clock.checked_least_ms);
+    state.set_checked_most_ms(from.clock.checked_most_ms);
+    state.set_stopping(from.notices.stopping);
+    state.set_releases(from.notices.releases);
+    state.set_owes_hints(from.notices.owes_hints);
   }
 
   void operator()(peer::Propose& from) const {

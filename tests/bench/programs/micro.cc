@@ -142,7 +142,7 @@ class Driven {
       Step(FromPeer{send.to, node_.mark(), {message.op, peer::StoreReply{}}});
     } else if (std::holds_alternative<peer::FetchRow>(message.body)) {
       Step(FromPeer{send.to, node_.mark(), {message.op, peer::FetchReply{}}});
-    } else if (auto* cut = std::get_if<peer::CutState>(&message.body)) {
+    } else if (auto* cut = std::get_if<peer::Heartbeat>(&message.body)) {
       Step(FromPeer{send.to, node_.mark(), {message.op, *cut}});
     }
   }

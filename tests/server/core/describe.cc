@@ -181,10 +181,11 @@ std::string Describe(const Message& message) {
                    return "reaches " + std::to_string(said.reach) + (said.votes ? "" : ", abstains") +
                           (said.asks == 0 ? "" : ", catches up");
                  },
-                 [](const peer::CutState& state) {
+                 [](const peer::Heartbeat& heartbeat) {
+                   const peer::CutReport& state = heartbeat.cuts;
                    return "ready to " + std::to_string(state.ready) + ", confirmed " +
                           std::to_string(state.confirmed) + ", exchanged " + std::to_string(state.exchanged) +
-                          ", holds " + std::to_string(state.cut) + (state.filling ? ", filling" : "");
+                          ", holds " + std::to_string(state.cut) + (state.incomplete ? ", filling" : "");
                  },
              },
              message.body);

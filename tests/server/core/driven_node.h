@@ -29,8 +29,9 @@ struct NodeTest : testing::Test {
   Outbox out;
   uint64_t tickets = 0;
   bool filling = false;
-  CutMarks cuts;            // as an earlier life left them
-  peer::CutState cut_said;  // the last that this node said
+  CutMarks cuts;             // as an earlier life left them
+  peer::CutReport cut_said;  // in this node's last heartbeat
+  peer::ClockSample clock_said;
 
   void SetUp() override { Restart(std::nullopt); }
   void Restart(std::optional<ActorState> state, std::shared_ptr<const View> view = ThreeNodes()) {
@@ -47,8 +48,8 @@ struct NodeTest : testing::Test {
   // Messages take no time here, so a peer's report of its clock echoes the present (peer_clocks.h).
   void Step(Input input) {
     if (auto* const from = std::get_if<FromPeer>(&input)) {
-      if (auto* const state = std::get_if<peer::CutState>(&from->message.body))
-        state->steady = state->echo = now.steady;
+      if (auto* const state = std::get_if<peer::Heartbeat>(&from->message.body))
+        state->clock.steady = state->clock.echo = now.steady;
     }
     node->Step(now, std::move(input), out);
   }
@@ -82,8 +83,9 @@ struct NodeTest : testing::Test {
         more = true;
       }
       for (Outbox::Send& send : std::exchange(out.sends, {})) {
-        if (const auto* state = std::get_if<peer::CutState>(&send.message.body)) {
-          cut_said = *state;  // the same to everyone, and nobody's answer
+        if (const auto* state = std::get_if<peer::Heartbeat>(&send.message.body)) {
+          cut_said = state->cuts;  // the same to everyone, and nobody's answer
+          clock_said = state->clock;
           continue;
         }
         if (send.to != kA) {

@@ -16,7 +16,7 @@ TEST_F(NewReplica, ItAsksForNoPromiseBeforeAMajorityOfTheOldOnesHasAcked) {
   Layouts layouts = {
       .view = *MakeView(next), .other = *MakeView(before), .reads_other = true, .acked = {kA, kB}};
   Step(NewLayouts{layouts});
-  Step(FromPeer{kB, layouts.mark(), {1, peer::CutState{.wall_ms = kWallMs}}});
+  Step(FromPeer{kB, layouts.mark(), {1, peer::Heartbeat{.clock = {.wall_ms = kWallMs}}}});
   std::string key = "k";
   while (ReplicaSet::Of(*layouts.view, *layouts.view->Keyspace("locks"), TokenOf(key))[0] != kA) key += 'k';
   const auto proposes = [&] {

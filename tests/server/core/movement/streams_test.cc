@@ -13,7 +13,7 @@ struct StreamsTest : NodeTest {
     Step(NewLayouts{{ThreeNodes()}});
     for (const auto& [peer, cut] : {std::pair(kB, cut_of_b), {kC, cut_of_c}}) {
       Step(PeerUp{peer});
-      Step(FromPeer{peer, {1}, {1, peer::CutState{.wall_ms = kWallMs, .cut = cut}}});
+      Step(FromPeer{peer, {1}, {1, peer::Heartbeat{{.cut = cut}, {.wall_ms = kWallMs}}}});
     }
     Sent();
     for (int turn = 0; turn < 4; ++turn) TickAfter(Millis(1));
@@ -98,7 +98,7 @@ TEST_F(StreamsTest, OnlyAReplicaWithTheHighestCutIsAsked) {
 TEST_F(StreamsTest, APageThatTheCutOfAllHasOvertakenDoesNotCountAsFetched) {
   Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
   const Outbox::Send asked = Sent().at(0);
-  Answer(kB, 2, peer::CutState{.wall_ms = kWallMs, .cut = 300, .all = 300});
+  Answer(kB, 2, peer::Heartbeat{{.cut = 300, .gc_watermark = 300}, {.wall_ms = kWallMs}});
   const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, 7))};
   Answer(kC, asked.message.op, peer::FetchPageReply{.rows = {row}, .complete = true, .cut = 200});
   Commit();

@@ -12,9 +12,9 @@ struct ComparingNodeTest : NodeTest {
   static constexpr uint64_t kNow = CounterOfMillis(kWallMs);
   OpId said = 0;
 
-  void BothSay(peer::CutState state) {
-    if (state.wall_ms == 0) state.wall_ms = node->TimeMs(now);
-    for (const NodeId node : {kB, kC}) Step(FromPeer{node, {1}, {++said, state}});
+  void BothSay(const peer::CutReport& report) {
+    const peer::Heartbeat heartbeat = {report, {.wall_ms = node->TimeMs(now)}};
+    for (const NodeId node : {kB, kC}) Step(FromPeer{node, {1}, {++said, heartbeat}});
   }
   void Live(Micros time) {
     for (Micros end = now.steady + time; now.steady < end;) {

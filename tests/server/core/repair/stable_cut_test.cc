@@ -12,13 +12,13 @@ struct StableCutTest : NodeTest {
   OpId said = 0;
 
   // What B and C say of themselves.
-  void Say(NodeId from, peer::CutState state) {
-    if (state.wall_ms == 0) state.wall_ms = node->TimeMs(now);
-    Step(FromPeer{from, {1}, {++said, state}});
+  void Say(NodeId from, const peer::CutReport& report, uint64_t wall_ms = 0) {
+    const peer::Heartbeat heartbeat = {report, {.wall_ms = wall_ms == 0 ? node->TimeMs(now) : wall_ms}};
+    Step(FromPeer{from, {1}, {++said, heartbeat}});
   }
-  void BothSay(const peer::CutState& state) {
-    Say(kB, state);
-    Say(kC, state);
+  void BothSay(const peer::CutReport& report, uint64_t wall_ms = 0) {
+    Say(kB, report, wall_ms);
+    Say(kC, report, wall_ms);
   }
   void Run(Micros time) {
     for (Micros end = now.steady + time; now.steady < end;) {
@@ -33,7 +33,7 @@ struct StableCutTest : NodeTest {
   void Hold(uint64_t cut) {
     cuts = {.confirmed = cut, .cut = cut};
     Restart(std::nullopt);
-    BothSay({.ready = cut, .confirmed = cut, .exchanged = cut, .cut = cut, .all = cut});
+    BothSay({.ready = cut, .confirmed = cut, .exchanged = cut, .cut = cut, .gc_watermark = cut});
     Run(Seconds(2));
     ASSERT_EQ(Held().all, cut);
   }
@@ -103,9 +103,7 @@ TEST_F(StableCutTest, OnlyWrongClocksAndAbortedJoinsAreNotRoutine) {
   Say(kB, {.ready = kNow});
   Say(kC, {.confirmed = kNow - CounterOfMillis(600'000)});
   expect_blocker(kC, Kind::kRoutine, "it has started after a long stop");
-  peer::CutState slow = {.ready = kNow};
-  slow.wall_ms = kWallMs - 600'000;
-  Say(kC, slow);
+  Say(kC, {.ready = kNow}, kWallMs - 600'000);
   expect_blocker(kC, Kind::kClockBehind, "its clock is behind");
   Say(kC, {.confirmed = kNow + CounterOfMillis(600'000)});
   expect_blocker(kC, Kind::kCutInFuture, "it has confirmed a time in the future");
@@ -267,9 +265,9 @@ TEST_F(StableCutTest, AFillingNodeHoldsNoneAndSaysSo) {
   filling = true;
   cuts = {.confirmed = 400, .cut = 400};  // it did
   Restart(std::nullopt);
-  BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow, .all = 500});
+  BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow, .gc_watermark = 500});
   Run(Seconds(2));
-  EXPECT_TRUE(cut_said.filling);
+  EXPECT_TRUE(cut_said.incomplete);
   EXPECT_EQ(cut_said.cut, 0u);
   EXPECT_EQ(node->replica().holdings().read_cut(""), 0u);
   EXPECT_EQ(Held().full, kNow);
@@ -280,14 +278,14 @@ TEST_F(StableCutTest, AFillingNodeHoldsNoneAndSaysSo) {
 
 TEST_F(StableCutTest, NewsThatWasOvertakenIsNone) {
   Say(kB, {.ready = 7});
-  Step(FromPeer{kB, {1}, {said, peer::CutState{.ready = 3}}});
+  Step(FromPeer{kB, {1}, {said, peer::Heartbeat{.cuts = {.ready = 3}}}});
   Say(kC, {.ready = 9});
   Run(Seconds(2));
   EXPECT_EQ(Held().confirmed, 7u);
 }
 
 TEST_F(StableCutTest, NothingIsCollectedByACutFromTheFuture) {
-  BothSay({.ready = kNow, .cut = CounterOfMillis(kWallMs * 2), .all = CounterOfMillis(kWallMs * 2)});
+  BothSay({.ready = kNow, .cut = CounterOfMillis(kWallMs * 2), .gc_watermark = CounterOfMillis(kWallMs * 2)});
   Run(Seconds(2));
   EXPECT_EQ(Held().all, 0u);
 }
@@ -306,7 +304,7 @@ TEST_F(StableCutTest, ANodeThatLostItsStoreMintsNothingBeforeItHasHeardWhatWasPr
   Restart(std::nullopt);
   Call(PutCall{.key = "k", .value = "v"}, Seconds(5));
   for (const Outbox::Send& ask : Sent()) Answer(ask.to, ask.message.op, peer::FetchReply{});  // the quorum
-  Say(kB, {.filling = true});
+  Say(kB, {.incomplete = true});
   Commit();
   EXPECT_TRUE(OnDisk("k").empty());
   const uint64_t confirmed = kNow + CounterOfMillis(60'000);
@@ -321,7 +319,7 @@ TEST_F(StableCutTest, OnlyACutFromAfterItsRefillShowsThatANodeIsAnOlderCopy) {
   for (const uint64_t all : {2000U, 2001U}) {
     cuts = {.cut = 1000, .all = 1000, .excused = 2000};
     Restart(std::nullopt);
-    Say(kB, {.cut = all, .all = all});
+    Say(kB, {.cut = all, .gc_watermark = all});
     EXPECT_EQ(node->steps().older_copy, all > 2000) << all;
   }
 }
@@ -329,9 +327,9 @@ TEST_F(StableCutTest, OnlyACutFromAfterItsRefillShowsThatANodeIsAnOlderCopy) {
 TEST_F(StableCutTest, WhereAllLostTheirStoresItMintsOnceAllHaveSaidSo) {
   filling = true;
   Restart(std::nullopt);
-  Say(kB, {.filling = true});
+  Say(kB, {.incomplete = true});
   EXPECT_FALSE(Held().known);
-  Say(kC, {.filling = true});
+  Say(kC, {.incomplete = true});
   EXPECT_TRUE(Held().known);
 }
 
@@ -347,9 +345,9 @@ TEST_F(StableCutTest, WhatAMemberSaidIsForgottenWithItsLink) {
 }
 
 TEST_F(StableCutTest, ANodeWhoseClockIsOffHandsItsWritesOn) {
-  BothSay({.wall_ms = kWallMs - 60'000, .ready = 1});
+  BothSay({.ready = 1}, kWallMs - 60'000);
   Run(Seconds(2));
-  EXPECT_TRUE(node->stable_cut().clock_is_off());
+  EXPECT_TRUE(node->cluster_clock().is_off());
   Call(PutCall{.key = "k", .value = "v"});
   ASSERT_EQ(sent.size(), 1u);
   EXPECT_TRUE(std::holds_alternative<peer::Forward>(sent[0].message.body));

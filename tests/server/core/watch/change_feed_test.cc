@@ -73,7 +73,8 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
   EXPECT_EQ(Ask(), "OK changed: healed");
   filling = true;
   Restart(std::nullopt);
-  Answer(kB, 0, peer::CutState{.wall_ms = kWallMs, .confirmed = 1000, .cut = 1000, .all = 1000});
+  Answer(kB, 0,
+         peer::Heartbeat{{.confirmed = 1000, .cut = 1000, .gc_watermark = 1000}, {.wall_ms = kWallMs}});
   Ask();
   Arrives("old", 900);
   Arrives("new");

@@ -14,14 +14,14 @@ struct BorrowedClock : NodeTest {
     for (Member& member : layout.members) member.region = member.id <= kC ? "east" : "west";
     Restart(std::nullopt, MakeView(std::move(layout)).value());
   }
-  void Hear(NodeId from, peer::CutState state, Micros age = {}) {
+  void Hear(NodeId from, peer::ClockSample state, Micros age = {}) {
     state.steady = now.steady;
     state.echo = now.steady - age;
-    node->Step(now, FromPeer{from, {1}, {++op, state}}, out);
+    node->Step(now, FromPeer{from, {1}, {++op, peer::Heartbeat{.clock = state}}}, out);
     Tick();
     Settle();
   }
-  static peer::CutState Lends(uint64_t least_ms, uint64_t most_ms) {
+  static peer::ClockSample Lends(uint64_t least_ms, uint64_t most_ms) {
     return {.wall_ms = kWallMs, .checked_least_ms = least_ms, .checked_most_ms = most_ms};
   }
   bool checked() const { return node->clock().checked(); }
@@ -40,8 +40,8 @@ TEST_F(BorrowedClock, ItIsWidenedByTheAgeOfTheMessageAndLentOn) {
   ASSERT_TRUE(checked());
   now.wall_ms += 2000;
   TickAfter(Seconds(2));
-  EXPECT_EQ(cut_said.checked_least_ms, now.wall_ms - 30);
-  EXPECT_EQ(cut_said.checked_most_ms, now.wall_ms + 47);
+  EXPECT_EQ(clock_said.checked_least_ms, now.wall_ms - 30);
+  EXPECT_EQ(clock_said.checked_most_ms, now.wall_ms + 47);
 }
 
 TEST_F(BorrowedClock, TheOwnClockMustBeWithinTheDriftOfBothBounds) {
@@ -66,8 +66,8 @@ TEST_F(BorrowedClock, AClusterWithoutRegionsLendsNone) {
   ASSERT_TRUE(checked());
   now.wall_ms += 2000;
   TickAfter(Seconds(2));
-  EXPECT_EQ(cut_said.wall_ms, now.wall_ms);
-  EXPECT_EQ(cut_said.checked_least_ms, 0u);
+  EXPECT_EQ(clock_said.wall_ms, now.wall_ms);
+  EXPECT_EQ(clock_said.checked_least_ms, 0u);
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
 // The median of the members' clocks, each of which is known to lie between two bounds.
-#include "server/core/repair/peer_clocks.h"
+#include "server/core/heartbeat/peer_clocks.h"
 
 #include <algorithm>
 #include <vector>
 
 namespace gyre {
 
-void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
+void PeerClocks::Stamp(Now now, NodeId node, peer::ClockSample& state) const {
   state.wall_ms = now.wall_ms;
   state.steady = std::max(now.steady, Micros{1});
   const auto clock = clocks_.find(node);
@@ -14,13 +14,13 @@ void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
   state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Micros{};
 }
 
-void PeerClocks::Lend(Now now, const AgreedClock& clock, peer::CutState& state) {
+void PeerClocks::Lend(Now now, const AgreedClock& clock, peer::ClockSample& state) {
   if (!clock.median) return;
   state.checked_least_ms = now.wall_ms + static_cast<uint64_t>(clock.median->least - now.wall_offset_ms());
   state.checked_most_ms = now.wall_ms + static_cast<uint64_t>(clock.median->most - now.wall_offset_ms());
 }
 
-bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
+bool PeerClocks::Heard(Now now, NodeId node, const peer::ClockSample& state) {
   const int64_t least = Now{now.steady, state.wall_ms, now.slept_ms}.wall_offset_ms();
   // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
   constexpr Micros kAheadMax = Millis(10);

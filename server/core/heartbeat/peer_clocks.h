@@ -1,6 +1,6 @@
 // What this node knows of the other members' clocks.
 //
-// Each member tells its clock every few seconds at least (stable_cut.h). A message may be old when it is
+// Each member tells its clock every few seconds at least (HeartbeatSender). A message may be old when it is
 // read: it waits in a socket while this node is paused. So it only proves that the sender's clock is *at
 // least* what it says. To bound its age, it carries an echo of this node's steady clock, as NTP does.
 //
@@ -21,12 +21,12 @@ namespace gyre {
 class PeerClocks {
  public:
   // Sets the clocks of a message that leaves for `node` now.
-  void Stamp(Now now, NodeId node, peer::CutState& state) const;
+  void Stamp(Now now, NodeId node, peer::ClockSample& state) const;
   // Adds the checked time, if there is one. A region that is cut off may hear no majority of clocks, so its
   // members borrow that time from each other after a restart.
-  static void Lend(Now now, const AgreedClock& clock, peer::CutState& state);
+  static void Lend(Now now, const AgreedClock& clock, peer::ClockSample& state);
   // Returns whether the sender is to be answered at once: its last message cannot have had an echo.
-  bool Heard(Now now, NodeId node, const peer::CutState& state);
+  bool Heard(Now now, NodeId node, const peer::ClockSample& state);
   // Its next life may have another clock.
   void Forget(NodeId node) { clocks_.erase(node); }
 

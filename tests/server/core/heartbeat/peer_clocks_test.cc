@@ -1,5 +1,5 @@
 // What this node makes of the clocks of the others.
-#include "server/core/repair/peer_clocks.h"
+#include "server/core/heartbeat/peer_clocks.h"
 
 #include <gtest/gtest.h>
 
@@ -113,7 +113,7 @@ TEST_F(PeerClocksTest, PeersConfirmOnlyAStepThatCorrectsAWrongClock) {
 TEST_F(PeerClocksTest, TheEchoLeavesOutHowLongItWasHeld) {
   EXPECT_TRUE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(7)}));
   Pass(Millis(300));
-  peer::CutState state;
+  peer::ClockSample state;
   clocks.Stamp(now, kB, state);
   EXPECT_EQ(state.echo, Millis(7300));
   EXPECT_FALSE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(8), .echo = state.steady}));

@@ -1,0 +1,51 @@
+// The schedule and the contents of heartbeats.
+#include "server/core/heartbeat/heartbeat_sender.h"
+
+#include "server/core/layout/active_members.h"
+#include "server/core/layout/neighbours.h"
+
+namespace gyre {
+
+bool HeartbeatSender::IsDueSoon(const Turn& turn) const {
+  const Micros lead = IsLarge(turn.view()->layout) ? kRoundEvery : Micros{};
+  return turn.now.steady + lead >= broadcast_at_;
+}
+
+void HeartbeatSender::FinishRound(const Turn& turn, const peer::CutReport& report) {
+  if (IsDue(turn) || IsUrgent(turn, report)) Broadcast(turn, report);
+  next_round_at_ = std::min(broadcast_at_, turn.now.steady + kRoundEvery);
+}
+
+bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::CutReport& report) const {
+  if (report.incomplete != report_.incomplete) return true;
+  if (IsLarge(turn.view()->layout)) return false;
+  return report.confirmed != report_.confirmed || report.exchanged != report_.exchanged ||
+         report.cut != report_.cut || report.gc_watermark != report_.gc_watermark;
+}
+
+void HeartbeatSender::Broadcast(const Turn& turn, const peer::CutReport& report) {
+  report_ = report;
+  broadcast_ms_ = turn.now.wall_ms;
+  broadcast_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kRoundEvery);
+  for (const NodeId node : ActiveMembers(turn.layouts)) {
+    if (node != turn.self && turn.Up(node)) turn.Send(node, next_op_, HeartbeatFor(turn, node));
+  }
+  ++next_op_;
+}
+
+void HeartbeatSender::SendTo(const Turn& turn, NodeId node) {
+  if (broadcast_ms_ == 0) return RequestBroadcast();
+  turn.Send(node, next_op_++, HeartbeatFor(turn, node));
+}
+
+peer::Heartbeat HeartbeatSender::HeartbeatFor(const Turn& turn, NodeId node) const {
+  peer::Heartbeat heartbeat = {report_,
+                               sources_.clock.SampleFor(turn, node, sources_.replica.clock().newest())};
+  sources_.restarts.Stamp(node, heartbeat.notices);
+  // While hints are being counted, more may follow for any node.
+  const std::map<NodeId, HintCount>& hints = sources_.replica.hints();
+  heartbeat.notices.owes_hints = sources_.handoff.counted() ? hints.contains(node) : !hints.empty();
+  return heartbeat;
+}
+
+}  // namespace gyre

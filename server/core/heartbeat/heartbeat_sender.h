@@ -1,0 +1,74 @@
+// Decides when this node sends heartbeats, and assembles them.
+//
+// Every member sends heartbeats to all others, so their number grows with the square of the cluster's size.
+// A small cluster sends one every second, and at once when its stable cut advances, so that tombstones are
+// collected soon. A large cluster (layout/neighbours.h) sends only every 4.5 seconds.
+//
+// The node works in *rounds*, at least once a second. A round computes a new CutReport (heartbeat_job.h), and
+// FinishRound broadcasts it if a heartbeat is due. Between rounds, SendTo repeats the last broadcast report
+// to a single peer, with a fresh clock sample and fresh notices.
+#pragma once
+
+#include <algorithm>
+
+#include "server/core/coordinator/restarts.h"
+#include "server/core/heartbeat/cluster_clock.h"
+#include "server/core/repair/handoff.h"
+#include "server/core/replica/replica.h"
+
+namespace gyre {
+
+// Invariant: the ids of the heartbeats to a peer rise, also across restarts. The receiver relies on that to
+// drop a heartbeat that was overtaken. Not thread-safe.
+class HeartbeatSender {
+ public:
+  // The sources of clock samples and notices. They must outlive the sender.
+  struct Sources {
+    const ClusterClock& clock;
+    const Restarts& restarts;
+    const Replica& replica;
+    const Handoff& handoff;
+  };
+  // `first_op` is above every id of this node's earlier runs.
+  HeartbeatSender(const Sources& sources, OpId first_op) : sources_(sources), next_op_(first_op) {}
+
+  Micros next_round_at() const { return next_round_at_; }
+  // Whether this round will end with a broadcast, whatever its report says.
+  bool IsDue(const Turn& turn) const { return turn.now.steady >= broadcast_at_; }
+  // As IsDue, but in a large cluster also true one round earlier. What is written to disk in such a round is
+  // durable in time for the broadcast.
+  bool IsDueSoon(const Turn& turn) const;
+
+  void FinishRound(const Turn& turn, const peer::CutReport& report);
+  // Ends a round of a node that has no layout yet.
+  void SkipRound(const Turn& turn) { next_round_at_ = turn.now.steady + kRoundEvery; }
+  void RequestRound() { next_round_at_ = {}; }
+  // The short delay lets one round serve the heartbeats of several peers.
+  void RequestRoundSoon(const Turn& turn) {
+    next_round_at_ = std::min(next_round_at_, turn.now.steady + kSoon);
+  }
+  void RequestBroadcast() { next_round_at_ = broadcast_at_ = {}; }
+  // Before the first broadcast, this requests one instead.
+  void SendTo(const Turn& turn, NodeId node);
+
+  // This node's wall clock at the last broadcast, or 0.
+  uint64_t broadcast_ms() const { return broadcast_ms_; }
+
+ private:
+  static constexpr Micros kRoundEvery = Seconds(1);
+  static constexpr Micros kLargeEvery = Millis(4500);  // PeerClocks forgets a clock after two of these.
+  static constexpr Micros kSoon = Millis(50);
+
+  bool IsUrgent(const Turn& turn, const peer::CutReport& report) const;
+  void Broadcast(const Turn& turn, const peer::CutReport& report);
+  peer::Heartbeat HeartbeatFor(const Turn& turn, NodeId node) const;
+
+  const Sources sources_;
+  OpId next_op_;
+  Micros next_round_at_;
+  Micros broadcast_at_;
+  uint64_t broadcast_ms_ = 0;
+  peer::CutReport report_;  // As last broadcast.
+};
+
+}  // namespace gyre
