@@ -32,7 +32,7 @@ void RenewLeaseEarly(const Turn& turn, Replica& replica) {
 Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
-      replica_(config.limits, headroom_, std::move(clock), config.filling),
+      replica_(config.limits, headroom_, std::move(clock), config.cuts, config.filling),
       clock_(config.limits.drift_ms),
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_.filter(), clock_.agreed(), restarts_,
@@ -54,7 +54,7 @@ Node::Node(Config config, ActorClock clock)
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
                 config.damage_accepted),
       parting_(exchange_.refill()),
-      feed_(replica_.holdings(), clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {
+      feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
 }
 
@@ -90,8 +90,8 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](PeerDown& peer) { StepPeerDown(turn, peer.node); },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
-                   replica_.holdings().SetHealth(std::move(health));
-                   if (replica_.health().ok()) coordinator_.ClockAdvanced(turn);
+                   replica_.disk().OnHealth(std::move(health));
+                   if (replica_.disk().health().ok()) coordinator_.ClockAdvanced(turn);
                  },
                  [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
                  [&](NewLimits& next) {

@@ -225,11 +225,11 @@ void Lane::Publish(Now now) {
   numbers_.repair = exchange.counters();
   NodeNumbers::Hints hints;
   uint64_t held = 0;
-  for (const auto& [node, count] : node_.replica().hints()) {
+  for (const auto& [node, count] : node_.replica().hints().by_node()) {
     hints[node] = {.hints = count.hints, .bytes = count.bytes};
     held += count.hints;
   }
-  for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
+  for (const auto& [node, delivered] : node_.replica().hints().delivered()) hints[node].delivered = delivered;
   numbers_.hints_held = held;
   numbers_.confirmed = node_.confirmed();
   numbers_.released = node_.restarts().stopping() && node_.restarts().released();
@@ -242,7 +242,7 @@ void Lane::Publish(Now now) {
   numbers_.filling = node_.replica().filling();
   numbers_.dropping = !node_.dropper().done();
   numbers_.rows_healed = node_.replica().rows_healed();
-  numbers_.hints_refused = node_.replica().hints_refused();
+  numbers_.hints_refused = node_.replica().hints().refused();
   numbers_.hints_counted = node_.handoff().counted();
   numbers_.clock_offset_ms = node_.cluster_clock().offset_ms();
   numbers_.clock_is_off = node_.cluster_clock().is_off();
@@ -250,12 +250,12 @@ void Lane::Publish(Now now) {
   const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter, uint64_t tolerance_ms) {
     return MillisOfCounter(counter) > time_ms + tolerance_ms ? MillisOfCounter(counter) - time_ms : 0;
   };
-  const uint64_t cut = node_.replica().holdings().mint_floor();
+  const uint64_t cut = node_.replica().watermarks().timestamp_floor();
   numbers_.cut_ahead_ms = ahead(cut, 2 * node_.clock().drift_ms);
   numbers_.timestamps_ahead_ms = ahead(std::max(cut, node_.replica().clock().newest()), 60'000);
   numbers_.time_of_day_offset_ms = static_cast<int64_t>(node_.TimeMs(now)) - now.steady.value / 1000;
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
-  numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().all);
+  numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().gc_watermark);
   numbers_.steps = node_.steps();
   CountMoves(now);
   if (hints != *numbers_.hints) numbers_.hints = std::make_shared<const NodeNumbers::Hints>(std::move(hints));

@@ -301,7 +301,7 @@ TEST_F(CutTraces, Trace7_AFillingReplicaHoldsNoCut) {
   BackFromAFile world;
   ScriptedCluster& cluster = world.cluster;
   ASSERT_TRUE(cluster.core(1).replica().filling());
-  EXPECT_EQ(cluster.core(1).replica().holdings().read_cut(""), 0u);
+  EXPECT_EQ(cluster.core(1).replica().row_cuts().ForRead(""), 0u);
   cluster.Quiesce();
   ExpectGone(cluster);
   EXPECT_EQ(world.spread_to, (std::set<size_t>{1})) << "where it was dropped";
@@ -337,7 +337,7 @@ void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
   cluster.Run(Millis(100));
   for (size_t node = 0; node < 3; ++node) {
     StartOnOldFile(cluster, node, with_row.contains(node) ? old : nullptr);
-    EXPECT_EQ(cluster.core(node).replica().holdings().read_cut(""), 0u);
+    EXPECT_EQ(cluster.core(node).replica().row_cuts().ForRead(""), 0u);
     cluster.Run(Seconds(1));
   }
   ASSERT_TRUE(cluster.RunUntil([&] {

@@ -8,14 +8,14 @@ namespace {
 
 uint64_t HintBytes(const ScriptedCluster& cluster, size_t node) {
   uint64_t bytes = 0;
-  for (const auto& [target, count] : cluster.core(node).replica().hints()) bytes += count.bytes;
+  for (const auto& [target, count] : cluster.core(node).replica().hints().by_node()) bytes += count.bytes;
   return bytes;
 }
 
 uint64_t HintsRefused(const ScriptedCluster& cluster) {
   uint64_t refused = 0;
   for (size_t node = 0; node < cluster.size(); ++node)
-    if (cluster.alive(node)) refused += cluster.core(node).replica().hints_refused();
+    if (cluster.alive(node)) refused += cluster.core(node).replica().hints().refused();
   return refused;
 }
 

@@ -93,7 +93,7 @@ TEST(CasesE, WhoLeavesHandsOverWhatOnlyItHasBeforeItIsDone) {
   cluster.Mend();
   cluster.BeginMove(cluster.WithMembers({0, 1, 2}));
   ASSERT_TRUE(cluster.RunUntilMoved());
-  EXPECT_TRUE(cluster.core(3).replica().hints().empty());
+  EXPECT_TRUE(cluster.core(3).replica().hints().by_node().empty());
   cluster.Kill(3);
   for (int i = 0; i < kKeys; ++i) {
     EXPECT_EQ(cluster.Values(static_cast<size_t>(i) % 3, KeyOf(i)), std::vector<std::string>{"alone"})

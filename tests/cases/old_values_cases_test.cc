@@ -50,7 +50,7 @@ TEST(CasesA, Case1_AHolderOfAnOldHintThatWasAwayForWeeksBringsNothingBack) {
   ScriptedCluster cluster({.nodes = 4});
   const Placed at(cluster);
   const NodeId holder = HintAnOldValue(cluster, at);
-  ASSERT_EQ(cluster.core(at.fallback).replica().hints().at(cluster.node(at.c).id()).data, 1u);
+  ASSERT_EQ(cluster.core(at.fallback).replica().hints().by_node().at(cluster.node(at.c).id()).data, 1u);
   cluster.Kill(at.fallback);
   cluster.Start(at.c);
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.OnDisk(at.c, "k").empty(); }));

@@ -40,7 +40,7 @@ TEST_F(Orphaned, AReplacementTakesThemAlsoAfterItsRestart) {
   cluster.Run(Millis(100));
   cluster.Start(2);
   ExpectAllKeys();
-  EXPECT_EQ(cluster.core(2).replica().holdings().orphans(), nullptr);
+  EXPECT_EQ(cluster.core(2).replica().row_cuts().orphans(), nullptr);
 }
 
 TEST_F(Orphaned, TheEarlierReplicaKeepsThemWhenItGetsTheRangeBack) {

@@ -56,8 +56,8 @@ bool ScriptedCluster::Quiet() const {
   return std::ranges::all_of(nodes_, [](const auto& each) {
     if (!each->alive()) return true;
     const Node& node = each->lane().node();
-    return node.replica().hints().empty() && node.handoff().counted() && node.exchange().unequal() == 0 &&
-           !node.exchange().busy() && !node.replica().filling();
+    return node.replica().hints().by_node().empty() && node.handoff().counted() &&
+           node.exchange().unequal() == 0 && !node.exchange().busy() && !node.replica().filling();
   });
 }
 
@@ -96,7 +96,7 @@ void ScriptedCluster::ExpectEqualReplicas() {
   // What one has collected already the others are about to.
   uint64_t cut = 0;
   for (size_t i = 0; i < size(); ++i)
-    if (alive(i)) cut = std::max(cut, core(i).replica().cuts().all);
+    if (alive(i)) cut = std::max(cut, core(i).replica().cuts().gc_watermark);
   std::map<std::string, std::vector<std::string>> rows;
   for (const auto& node : nodes_) {
     if (view_->ring.IndexOf(node->id()) < 0) continue;
@@ -441,7 +441,7 @@ uint64_t ScriptedCluster::HintsHeld() const {
   uint64_t held = 0;
   for (const auto& node : nodes_) {
     if (!node->alive()) continue;
-    for (const auto& [target, count] : node->lane().node().replica().hints()) held += count.hints;
+    for (const auto& [target, count] : node->lane().node().replica().hints().by_node()) held += count.hints;
   }
   return held;
 }

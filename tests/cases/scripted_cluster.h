@@ -112,7 +112,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   size_t RowsOnDisk(size_t node, Table table = Table::kRows);
   uint64_t HintsHeld() const;
   // The stable cut that all members held, as far as the node knows.
-  uint64_t CutOfAll(size_t node) const { return core(node).replica().cuts().all; }
+  uint64_t CutOfAll(size_t node) const { return core(node).replica().cuts().gc_watermark; }
   // Messages between nodes, so far.
   uint64_t repairs() const { return repairs_; }  // records that read repair or anti-entropy sent
   const std::map<std::string, int>& deliveries() const { return deliveries_; }  // of hints, by row key

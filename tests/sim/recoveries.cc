@@ -287,7 +287,7 @@ class Recoveries {
   bool AwaitCut(Micros patience) {
     const uint64_t now = CounterOfMillis(static_cast<uint64_t>(world_.wall_ms()));
     const auto passed = [&](const SimNode* node) {
-      return node->alive() && node->lane().node().replica().cuts().all > now;
+      return node->alive() && node->lane().node().replica().cuts().gc_watermark > now;
     };
     const bool reached =
         world_.Await([&] { return std::ranges::all_of(cluster_.Members(), passed); }, patience, Millis(500));

@@ -49,7 +49,7 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
     if (node->lane().node().replica().filling()) {
       world.Violated(node->name() + " is still filling although all nodes are up");
     }
-    if (!node->lane().node().replica().hints().empty()) {
+    if (!node->lane().node().replica().hints().by_node().empty()) {
       world.Violated(node->name() + " still counts hints although all nodes are up");
     }
     std::string left;
@@ -142,7 +142,7 @@ void SetClocksRightIfSplit(World& world, Cluster& cluster) {
 
 void CountHints(World& world, Cluster& cluster) {
   for (SimNode* each : cluster.Living()) {
-    for (const auto& [node, delivered] : each->lane().node().replica().hints_delivered())
+    for (const auto& [node, delivered] : each->lane().node().replica().hints().delivered())
       world.Add(Count::kHints, delivered);
   }
 }

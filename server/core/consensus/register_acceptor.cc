@@ -61,7 +61,7 @@ void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
   // the stable cut has passed forbids nothing: what was proposed under it is with all replicas, or never will
   // be.
   peer::Vote vote = Showing(asked, row->committed);
-  vote.counts = Promised(asked.row_key) <= std::max(vote.ballot, replica_.cuts().all);
+  vote.counts = Promised(asked.row_key) <= std::max(vote.ballot, replica_.cuts().gc_watermark);
   // The lack of a row is no copy of anything. Where a majority has none, no value is decided.
   if (row->committed == nullptr) vote.counts = true;
   turn.Send(input.from, input.message.op, std::move(vote));
@@ -74,10 +74,10 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   if (asked.ballot <= bar) return answer({.code = peer::Vote::kOutbid, .ballot = bar});
   // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
-  const Holdings& holdings = replica_.holdings();
-  const absl::Status& room = asked.room == peer::Room::kPuts ? holdings.room() : holdings.room_for_deletes();
+  const DiskAdmission& disk = replica_.disk();
+  const absl::Status& room = asked.room == peer::Room::kPuts ? disk.room() : disk.room_for_deletes();
   if (absl::IsResourceExhausted(room)) return answer({.code = peer::Vote::kNoRoom});
-  if (!replica_.health().ok()) return answer({.code = replica_.health().code()});
+  if (!replica_.disk().health().ok()) return answer({.code = replica_.disk().health().code()});
   if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
     state_.reach = std::max(state_.reach, asked.ballot + kLease);
     Persist(turn);
@@ -94,7 +94,7 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
   auto& asked = std::get<peer::Propose>(input.message.body);
   const uint64_t ballot = BallotOf(asked.record);
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
-  const bool below_cut = ballot <= replica_.holdings().mint_floor();
+  const bool below_cut = ballot <= replica_.watermarks().timestamp_floor();
   const bool has_vote = VotesOn(asked.row_key);
   if (!has_vote || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
@@ -102,7 +102,7 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
-  const uint64_t cut = replica_.holdings().read_cut(asked.row_key);
+  const uint64_t cut = replica_.row_cuts().ForRead(asked.row_key);
   input.message.body = peer::StoreRow{.row_key = std::move(asked.row_key),
                                       .record = std::move(asked.record),
                                       .cut = cut,
@@ -114,7 +114,7 @@ peer::Vote RegisterAcceptor::Showing(const peer::Propose& asked, const RecordByt
   const uint64_t ballot = BallotOf(row);
   return {.ballot = ballot,
           .record = ballot == asked.known ? nullptr : row,
-          .cut = replica_.holdings().mint_floor()};
+          .cut = replica_.watermarks().timestamp_floor()};
 }
 
 uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
@@ -123,7 +123,7 @@ uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
 }
 
 uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
-  return std::max(Promised(row_key), replica_.holdings().mint_floor());
+  return std::max(Promised(row_key), replica_.watermarks().timestamp_floor());
 }
 
 void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
@@ -171,11 +171,11 @@ std::vector<FromPeer> RegisterAcceptor::Committed(const Turn& turn, const gyre::
 
 void RegisterAcceptor::Tidy(const Turn& turn) {
   absl::erase_if(promises_, [&](const auto& promise) {
-    if (promise.second > replica_.cuts().all) return false;
+    if (promise.second > replica_.cuts().gc_watermark) return false;
     EndPromise(turn, promise.first);
     return true;
   });
-  if (!on_its_way_ && state_ != durable_ && replica_.health().ok()) Persist(turn);
+  if (!on_its_way_ && state_ != durable_ && replica_.disk().health().ok()) Persist(turn);
 }
 
 bool RegisterAcceptor::Heard(const Turn& turn, NodeId member, const peer::Reach& said) {

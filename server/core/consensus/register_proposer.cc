@@ -79,7 +79,7 @@ absl::Status ClockIsUnchecked(const Turn& turn) {
 }  // namespace
 
 uint64_t RegisterProposer::NowMs(const Turn& turn) const {
-  return std::max(clock_.Ms(turn.now), MillisOfCounter(replica_.holdings().mint_floor()));
+  return std::max(clock_.Ms(turn.now), MillisOfCounter(replica_.watermarks().timestamp_floor()));
 }
 
 void RegisterProposer::Submit(const Turn& turn, OpId id, const std::string& row_key,

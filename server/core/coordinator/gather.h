@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/core/coordinator/fanout.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/cuts.h"
 
 namespace gyre {
 

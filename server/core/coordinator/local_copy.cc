@@ -17,7 +17,7 @@ LocalCopy::LocalCopy(Replica& replica, const WriteRequest& request, NodeId hint_
 
 absl::Status LocalCopy::CheckWritable(const Turn& turn) const {
   const absl::Status& health =
-      request_.is_delete() ? replica_.holdings().room_for_deletes() : replica_.holdings().room();
+      request_.is_delete() ? replica_.disk().room_for_deletes() : replica_.disk().room();
   if (health.ok()) return absl::OkStatus();
   return {health.code(), "node " + ToString(turn.self) + " refuses writes: " + std::string(health.message())};
 }
@@ -38,7 +38,7 @@ absl::StatusOr<LocalCopy::Load> LocalCopy::LoadBase(const Turn& turn, OpId op, c
     absl::StatusOr<Load> merged = MergeOtherCopies(turn, op, replicas, bytes);
     if (!merged.ok() || *merged != Load::kDone) return merged;
   }
-  base.bytes = Collected(std::move(bytes), replica_.holdings().collect_cut(turn, request_.row_key));
+  base.bytes = Collected(std::move(bytes), replica_.row_cuts().ForCollection(turn, request_.row_key));
   if (base.bytes == nullptr) return Load::kDone;
   absl::StatusOr<Record> decoded = DecodeRecord(*base.bytes);
   if (!decoded.ok()) return decoded.status();

@@ -20,7 +20,7 @@ namespace {
 bool WritesMayBeAheadOfClock(const Turn& turn, const OpEnv& env, const Record& local) {
   const bool clock_may_be_behind = env.step_filter.step_ms() > 0 || !env.clock.checked();
   const uint64_t newest =
-      std::max({env.replica.clock().newest(), env.replica.holdings().mint_floor(), local.seen.Max()});
+      std::max({env.replica.clock().newest(), env.replica.watermarks().timestamp_floor(), local.seen.Max()});
   return clock_may_be_behind || newest > CounterOfMillis(turn.time_ms + env.limits.drift_ms);
 }
 
@@ -75,7 +75,7 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
       op_(op),
       request_(request),
       view_(turn.reads()),
-      mint_floor_(env.replica.holdings().mint_floor()),
+      mint_floor_(env.replica.watermarks().timestamp_floor()),
       gather_(GatherFor(turn, request, region)) {
   const Micros now = turn.now.steady;
   if (reason == PreReadReason::kRecentRestart || reason == PreReadReason::kClockSkew) {

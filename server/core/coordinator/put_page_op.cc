@@ -113,10 +113,10 @@ PutPageOp::PutPageOp(OpId id, OpEnv& env, const Origin& origin, PutPageCall&& ca
       acks_(setup.acks) {}
 
 absl::Status PutPageOp::CheckWritable(const Turn& turn) const {
-  const Holdings& holdings = env().replica.holdings();
-  if (!holdings.cuts().known || holdings.filling(rows_.front().row_key, rows_.back().row_key + '\0'))
+  const Replica& replica = env().replica;
+  if (!replica.cuts().known || replica.holdings().filling(rows_.front().row_key, rows_.back().row_key + '\0'))
     return TakesNoPage("it is still fetching its rows");
-  if (!holdings.room().ok()) return TakesNoPage("its disk refuses writes");
+  if (!replica.disk().room().ok()) return TakesNoPage("its disk refuses writes");
   if (mint_floor_ >= kCounterMax) return TakesNoPage("it has no timestamp left");
   if (turn.view()->Keyspace(origin().keyspace) == nullptr) return TakesNoPage("its keyspace was dropped");
   return absl::OkStatus();
@@ -124,7 +124,7 @@ absl::Status PutPageOp::CheckWritable(const Turn& turn) const {
 
 void PutPageOp::ProbeOthers(const Turn& turn) {
   if (absl::Status status = CheckWritable(turn); !status.ok()) return Refuse(turn, std::move(status));
-  mint_floor_ = env().replica.holdings().mint_floor();
+  mint_floor_ = env().replica.watermarks().timestamp_floor();
   for (int slot = 0; slot < replicas_.size(); ++slot) {
     if (replicas_[slot] == turn.self) {
       probes_.Yes(slot);

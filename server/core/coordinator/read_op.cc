@@ -118,7 +118,7 @@ void ReadOp::CheckQuorum(const Turn& turn) {
   if (fanout.verdict() == Verdict::kPending) return;
   if (fanout.verdict() == Verdict::kLost) return Fail(turn, QuorumError(turn));
   if (gather_.MustAskAgain()) {  // A tombstone may have been garbage-collected between two answers.
-    env().replica.holdings().SomeMemberHolds(gather_.highest_cut());
+    env().replica.watermarks().OnReadUnder(gather_.highest_cut());
     return Restart(turn);
   }
 

@@ -110,7 +110,7 @@ void ScanOp::AddFinishedRanges(const Turn& turn) {
     // A tombstone may have been garbage-collected between two answers; see Gather::MustAskAgain.
     if (const auto [lowest, highest] = merge.cuts(); highest > std::max(lowest, known_cut_)) {
       if (page.begun()) return SendPage(turn);
-      env().replica.holdings().SomeMemberHolds(highest);
+      env().replica.watermarks().OnReadUnder(highest);
       return Restart(turn);
     }
     if (absl::Status status = AddToPage(turn, ranges_.front()); !status.ok())

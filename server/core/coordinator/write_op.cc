@@ -103,8 +103,8 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t retry_floor
   // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
   // earlier attempt may have.
   const CausalContext* const context = request_.context_or_null();
-  const uint64_t floor = std::max(
-      {base.record.seen.Max(), context ? context->Max() : 0, replica.holdings().mint_floor(), retry_floor});
+  const uint64_t floor = std::max({base.record.seen.Max(), context ? context->Max() : 0,
+                                   replica.watermarks().timestamp_floor(), retry_floor});
   if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, floor); !status.ok())
     return Refuse(turn, status);
   if (!replica.cuts().known) return AwaitClock();  // A new member has yet to learn the stable cut.
@@ -222,7 +222,7 @@ void WriteOp::CheckPreRead(const Turn& turn) {
   if (absl::Status status = pre_read_->CheckEnoughAnswers(turn, w()); !status.ok())
     return Refuse(turn, status);
   if (const std::optional<uint64_t> cut = pre_read_->RestartAtCut()) {
-    env().replica.holdings().SomeMemberHolds(*cut);
+    env().replica.watermarks().OnReadUnder(*cut);
     return Restart(turn);
   }
   absl::StatusOr<PreReadResult> result = pre_read_->Result();

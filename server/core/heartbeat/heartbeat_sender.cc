@@ -43,7 +43,7 @@ peer::Heartbeat HeartbeatSender::HeartbeatFor(const Turn& turn, NodeId node) con
                                sources_.clock.SampleFor(turn, node, sources_.replica.clock().newest())};
   sources_.restarts.Stamp(node, heartbeat.notices);
   // While hints are being counted, more may follow for any node.
-  const std::map<NodeId, HintCount>& hints = sources_.replica.hints();
+  const std::map<NodeId, HintCount>& hints = sources_.replica.hints().by_node();
   heartbeat.notices.owes_hints = sources_.handoff.counted() ? hints.contains(node) : !hints.empty();
   return heartbeat;
 }

@@ -18,7 +18,7 @@ enum class RowCause : uint8_t {
   kMerged,    // with a record that a node sent
   kStreamed,  // the same, from a page of a refill, a rebalance or a restore
   // These erase. The header that is named says how the condition is checked.
-  kCollected,   // a tombstone or an expired value, below a cut that every member holds (holdings.h)
+  kCollected,   // a tombstone or an expired value, below a cut that every member holds (row_cuts.h)
   kDelivered,   // a hint that was delivered, or is obsolete (handoff.h)
   kHandedOver,  // a row that has moved, and that each replica has confirmed or refused as suspect (dropper.h)
   kCleared,     // a row from an earlier layout, before this node fetches its range (dropper.h)

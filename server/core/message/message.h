@@ -73,7 +73,7 @@ struct StorePage {
   uint64_t cut = 0;
 };
 struct StoreReply {
-  // OUT_OF_RANGE: it was read below the receiver's cut of all, and may hold a deleted value (Holdings::Take).
+  // OUT_OF_RANGE: it was read below the receiver's cut of all, and may hold a deleted value (merge_policy.h).
   absl::StatusCode code = absl::StatusCode::kOk;
   bool more = false;  // the receiver holds more than it was sent
   uint32_t rows = 1;  // it answers so many StoreRow of one page, which never leave their node

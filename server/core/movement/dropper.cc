@@ -60,7 +60,7 @@ void Dropper::Clear(const Turn& turn, std::vector<KeySpan> spans) {
 
 void Dropper::Tick(const Turn& turn) {
   if (page_op_ != 0 || !rows_.empty() || !errands_.empty() || turn.now.steady < next_at_) return;
-  if (turn.view() == nullptr || replica_.disk_is_behind() || !replica_.health().ok())
+  if (turn.view() == nullptr || replica_.disk_is_behind() || !replica_.disk().health().ok())
     return Later(turn, kDiskPause);
   if (!clear_.empty()) return EraseNext(turn, clear_.back());
   if (done_) return;

@@ -135,7 +135,7 @@ void Movement::ClearStrays(const Turn& turn) {
 void Movement::AdoptOrphans(const Turn& turn) {
   if (orphans_.empty() || orphans_until_ == replica_.cuts().heard_of) return;
   orphans_until_ = replica_.cuts().heard_of;
-  const Orphans* const earlier = replica_.holdings().orphans();
+  const Orphans* const earlier = replica_.row_cuts().orphans();
   std::vector<KeySpan> spans = orphans_.all();
   if (earlier != nullptr)
     std::ranges::move(orphans_.CutOutOf(earlier->spans.all()), std::back_inserter(spans));
@@ -187,7 +187,7 @@ void Movement::Persist(const Turn& turn) {
   persist_at_ = turn.now.steady + Micros{kSavePausePerTask.value * static_cast<int64_t>(tasks_.size())};
   NoteProgress(turn);
   turn.out.moves = EncodeMoveState(state_);
-  if (const Orphans* const orphans = replica_.holdings().orphans())
+  if (const Orphans* const orphans = replica_.row_cuts().orphans())
     turn.out.orphans = EncodeOrphans(*orphans);
 }
 
@@ -337,7 +337,7 @@ void Movement::Fetch(const Turn& turn, MoveTask& task, Run& run) {
   }
   // For a cut that one member holds all have exchanged, also a giver that does not hold it yet. So what the
   // page has is good under the highest cut that this node knows now.
-  streams_.AskMore(turn, run.stream, replica_.holdings().CutToMeet(turn, task.span.begin));
+  streams_.AskMore(turn, run.stream, replica_.row_cuts().ForIntake(turn, task.span.begin));
 }
 
 void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {

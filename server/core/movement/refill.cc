@@ -62,22 +62,22 @@ NodeId Refill::FirstSourceWith(const Turn& turn, size_t index, auto fits) const 
   return other == task.before.end() ? NodeId{} : *other;
 }
 
-// The old rows of a replica may be refused, unless it has the highest cut or the cut of all (Holdings::Take).
+// The old rows of a replica may be refused, unless it has the highest cut or the cut of all (merge_policy.h).
 // The highest may lie in another region for as long as the link is down, so the cut of all will do within
 // this one.
 NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
   const auto is_near_and_current = [&](NodeId node) {
     return turn.spans_regions() && !turn.IsFar(node) &&
-           replica_.holdings().CutOfPeer(node) >= replica_.cuts().forgotten;
+           replica_.watermarks().CutOfPeer(node) >= replica_.cuts().forgotten;
   };
   if (const NodeId near = FirstSourceWith(turn, index, is_near_and_current)) return near;
   uint64_t highest = 0;
   for (const NodeId node : tasks_[index].before) {
     if (!turn.layouts.GaveUp(node))
-      highest = std::max(highest, replica_.holdings().CutOfPeer(node).value_or(0));
+      highest = std::max(highest, replica_.watermarks().CutOfPeer(node).value_or(0));
   }
   return FirstSourceWith(turn, index,
-                         [&](NodeId node) { return replica_.holdings().CutOfPeer(node) == highest; });
+                         [&](NodeId node) { return replica_.watermarks().CutOfPeer(node) == highest; });
 }
 
 void Refill::Tick(const Turn& turn) {

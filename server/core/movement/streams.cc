@@ -55,7 +55,7 @@ std::optional<Micros> Streams::next_ask(Id id) const {
     if (stream.asked && stream.source == source && !measured) return std::nullopt;
     held += stream.pages.size();
   }
-  if (held >= kPagesHeldMax || replica_.disk_is_behind() || !replica_.holdings().takes_repairs())
+  if (held >= kPagesHeldMax || replica_.disk_is_behind() || !replica_.disk().takes_repairs())
     return std::nullopt;
   return pace_.next_at();
 }
@@ -184,7 +184,7 @@ void Streams::RowsStored(OpId op, absl::StatusCode code, size_t rows) {
   // That includes OUT_OF_RANGE: this node has heard of a higher cut since it asked. It does not have the row,
   // and under that cut a missing row counts as deleted. So it must ask again.
   if (code != absl::StatusCode::kOk)
-    return Fail(id, replica_.holdings().takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
+    return Fail(id, replica_.disk().takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
   assert(page->unconfirmed >= rows);
   page->unconfirmed -= rows;
   if (page->unconfirmed == 0) EndPages(id);

@@ -9,7 +9,7 @@ namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
   if (reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
-  if (replica_.disk_is_behind() || !replica_.health().ok()) {
+  if (replica_.disk_is_behind() || !replica_.disk().health().ok()) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
   }
@@ -20,8 +20,8 @@ void Collector::Tick(const Turn& turn) {
       return;
     }
     if (!due()) return;
-    target_ = replica_.cuts().all;
-    partly_ = replica_.holdings().lacks_cut_of_all();
+    target_ = replica_.cuts().gc_watermark;
+    partly_ = replica_.row_cuts().lacks_gc_watermark();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
     NextKeyspace(turn);
@@ -64,7 +64,7 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
   }
   if (target_ == 0) return;  // it starts over
   // Erasing takes space until a compaction has run, so it must not outrun those on a full disk.
-  next_at_ = turn.now.steady + (replica_.holdings().room_for_deletes().ok() ? kPagesApart : kRetryAfter);
+  next_at_ = turn.now.steady + (replica_.disk().room_for_deletes().ok() ? kPagesApart : kRetryAfter);
   if (!page.complete) {
     after_ = page.rows.back().row_key;
     return;
@@ -84,7 +84,7 @@ void Collector::Erased(const Turn& turn, const RowErased& answer) {
   const Due& due = found->second;
   const bool kept = answer.outcome == RowErased::kNothingToErase;
   if (answer.outcome == RowErased::kFailed ||
-      (kept && replica_.holdings().collect_cut(turn, due.row_key) < replica_.cuts().all)) {
+      (kept && replica_.row_cuts().ForCollection(turn, due.row_key) < replica_.cuts().gc_watermark)) {
     missed_ = true;
   } else if (kept) {
     // Left by a batch that failed and turned up all the same, before the one that made the row what it is.

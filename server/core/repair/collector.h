@@ -43,7 +43,7 @@ class Collector {
     std::string collect_key;
   };
 
-  bool due() const { return replica_.cuts().all > done_to_; }
+  bool due() const { return replica_.cuts().gc_watermark > done_to_; }
   bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
 
@@ -57,7 +57,7 @@ class Collector {
   std::string after_;                // collect key
   Micros next_at_;
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
-  bool partly_ = false;  // rows below the target may have to stay, and more may come (Holdings::collect_cut)
+  bool partly_ = false;  // rows below the target may have to stay, and more may come (RowCuts::ForCollection)
   std::map<OpId, Due> rows_;
 };
 

@@ -31,7 +31,7 @@ std::optional<Micros> Handoff::next_deadline() const {
 }
 
 std::optional<Micros> Handoff::PageDue(NodeId target, const HintQueue& queue) const {
-  if (paused_ || !replica_.hints().contains(target)) return std::nullopt;
+  if (paused_ || !replica_.hints().by_node().contains(target)) return std::nullopt;
   return queue.page_due();
 }
 
@@ -48,7 +48,7 @@ void Handoff::ReadNextPage(const Turn& turn) {
   }
   if (turn.view() == nullptr) return;
   // A target that was removed or declared dead never comes up. Its hints go to the key's current replicas.
-  for (const auto& [target, count] : replica_.hints()) {
+  for (const auto& [target, count] : replica_.hints().by_node()) {
     if (!turn.layouts.HasMember(target) || turn.layouts.GaveUp(target)) queues_[target].Activate();
   }
   for (const auto& [target, queue] : queues_) {
@@ -60,7 +60,7 @@ void Handoff::ReadNextPage(const Turn& turn) {
 // Reads the hints of `target`, or those of all targets if it is zero.
 void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& cursor) {
   assert(!page_);
-  page_ = {.op = next_op_++, .target = target, .hint_changes = replica_.hint_changes()};
+  page_ = {.op = next_op_++, .target = target, .hint_changes = replica_.hints().changes()};
   const std::string after = cursor.empty() ? RowKeyFloor(kHintsKeyspace, target.value) : cursor;
   const std::string end = target ? RowKeyCeiling(kHintsKeyspace, target.value) : std::string(16, '\xff');
   replica_.ReadPage(turn, {.asked_by = turn.self,
@@ -77,9 +77,9 @@ void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& pa
   HintQueue& queue = queues_.at(request.target);
   if (page.code != absl::StatusCode::kOk) return queue.BackOff(turn.now.steady);
   // A hint that was stored while the page was being read may be missing from it.
-  const bool may_be_stale = replica_.hint_changes() != request.hint_changes;
+  const bool may_be_stale = replica_.hints().changes() != request.hint_changes;
   if (queue.AddPage(turn.now.steady, page, may_be_stale) == HintQueue::Scan::kNoHintsLeft)
-    replica_.ForgetHintCount(request.target);
+    replica_.hints().OnNoneOnDisk(request.target);
   BeginDeliveries(turn, request.target, queue);
 }
 
@@ -128,7 +128,7 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RecordBy
   headroom_.Spent(cost);
   throttled_until_ = std::max(throttled_until_, turn.now.steady) + TimeAtRate(cost, headroom_.rate());
 
-  HintPlan plan = PlanHint(turn, replica_.holdings(), {delivery.target, delivery.row_key, hint, row});
+  HintPlan plan = PlanHint(turn, replica_, {delivery.target, delivery.row_key, hint, row});
   switch (plan.action) {
     case HintPlan::Action::kSend:
       delivery.unacknowledged = std::move(plan.receivers);

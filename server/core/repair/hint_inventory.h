@@ -25,7 +25,7 @@ class HintInventory {
       page_due_ = now + kRetryDelay;
       return;
     }
-    for (const Row& row : page.rows) replica.CountHint(row.row_key, row.record);
+    for (const Row& row : page.rows) replica.hints().OnFoundOnDisk(row.row_key, row.record);
     met_damage_ |= page.skipped;
     complete_ = page.complete;
     if (!complete_) cursor_ = page.rows.back().row_key;

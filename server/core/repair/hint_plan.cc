@@ -51,22 +51,21 @@ std::vector<NodeId> ReceiversOfHint(const Turn& turn, const KeyspaceSpec& keyspa
 }
 
 // Combines the hint's `data`, which may be nullptr, with this node's row.
-absl::StatusOr<CutRecord> WithLocalRow(const Turn& turn, const Holdings& holdings,
-                                       const KeyspaceSpec& keyspace, Token token, const LoadedHint& loaded,
-                                       const RecordBytes& data) {
+absl::StatusOr<CutRecord> WithLocalRow(const Turn& turn, const Replica& replica, const KeyspaceSpec& keyspace,
+                                       Token token, const LoadedHint& loaded, const RecordBytes& data) {
   // Only a complete replica receives all deletes of the key, so only its row is sent with a stable cut. Any
   // other row may be refused as too old, and the hint's values must not be refused with it.
-  const bool replica = ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), token).SlotOf(turn.self) >= 0;
-  if (!replica || holdings.filling(loaded.row_key)) return CutRecord{data ? data : loaded.row};
+  const bool is_replica = ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), token).SlotOf(turn.self) >= 0;
+  if (!is_replica || replica.holdings().filling(loaded.row_key)) return CutRecord{data ? data : loaded.row};
   // Nor may the cut vouch for an old value that only the hint has.
-  const uint64_t cut = holdings.cuts().cut;
+  const uint64_t cut = replica.cuts().cut;
   if (LacksOldValue(loaded.row, data, cut)) return CutRecord{data};
   return MergeAtCuts({loaded.row, cut}, {data, cut}, keyspace.conflict);
 }
 
 }  // namespace
 
-HintPlan PlanHint(const Turn& turn, const Holdings& holdings, const LoadedHint& loaded) {
+HintPlan PlanHint(const Turn& turn, const Replica& replica, const LoadedHint& loaded) {
   using enum HintPlan::Action;
   RowKeyParts parts;
   ParseRowKey(loaded.row_key, parts);
@@ -77,16 +76,16 @@ HintPlan PlanHint(const Turn& turn, const Holdings& holdings, const LoadedHint& 
   // All replicas have had the writes below the garbage-collection watermark. A hint for such a write comes
   // from a disk that was restored from a snapshot, and its values may have been deleted since.
   const auto is_outdated = [&](const RecordBytes& record) {
-    return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= holdings.cuts().all;
+    return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= replica.cuts().gc_watermark;
   };
   const RecordBytes data = IsEmptyRecord(loaded.hint) || is_outdated(loaded.hint) ? nullptr : loaded.hint;
-  const bool has_row = loaded.row && !(holdings.filling() && is_outdated(loaded.row));
+  const bool has_row = loaded.row && !(replica.filling() && is_outdated(loaded.row));
 
   std::vector<NodeId> receivers = ReceiversOfHint(turn, *keyspace, token, loaded.target);
   const bool to_target = !receivers.empty() && receivers.front() == loaded.target;
   if (!to_target && data == nullptr) return {kEraseObsolete};
   const absl::StatusOr<CutRecord> combined =
-      has_row ? WithLocalRow(turn, holdings, *keyspace, token, loaded, data) : CutRecord{data};
+      has_row ? WithLocalRow(turn, replica, *keyspace, token, loaded, data) : CutRecord{data};
   if (!combined.ok()) return {kSkipCorrupt};
   if (combined->record == nullptr) return {kEraseObsolete};
   if (receivers.empty()) return {kAwaitReceivers};

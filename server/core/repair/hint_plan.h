@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/core/message/turn.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/replica.h"
 
 namespace gyre {
 
@@ -34,6 +34,6 @@ struct HintPlan {
 };
 
 // REQUIRES: the node has a layout.
-HintPlan PlanHint(const Turn& turn, const Holdings& holdings, const LoadedHint& loaded);
+HintPlan PlanHint(const Turn& turn, const Replica& replica, const LoadedHint& loaded);
 
 }  // namespace gyre

@@ -40,19 +40,20 @@ std::optional<Micros> HintWaiters::next_deadline() const {
 
 HintWaiters::Goals HintWaiters::CurrentGoals() const {
   Goals goals;
-  for (const auto& [target, count] : replica_.hints()) goals[target] = Delivered(target) + count.hints;
+  for (const auto& [target, count] : replica_.hints().by_node())
+    goals[target] = Delivered(target) + count.hints;
   return goals;
 }
 
 bool HintWaiters::HasReached(const Goals& goals) const {
   return std::ranges::all_of(goals, [&](const auto& goal) {
-    return !replica_.hints().contains(goal.first) || Delivered(goal.first) >= goal.second;
+    return !replica_.hints().by_node().contains(goal.first) || Delivered(goal.first) >= goal.second;
   });
 }
 
 uint64_t HintWaiters::Delivered(NodeId target) const {
-  const auto delivered = replica_.hints_delivered().find(target);
-  return delivered == replica_.hints_delivered().end() ? 0 : delivered->second;
+  const auto delivered = replica_.hints().delivered().find(target);
+  return delivered == replica_.hints().delivered().end() ? 0 : delivered->second;
 }
 
 }  // namespace gyre

@@ -36,11 +36,7 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, const Parts& part
       readiness_(marks.confirmed, parts.replica.clock().last_counter()),
       marks_(marks),
       sent_(marks) {
-  parts_.replica.holdings().Confirm(marks.confirmed);
-  parts_.replica.holdings().Hold(marks.cut);
-  parts_.replica.holdings().AllHold(marks.all);
   if (parts_.replica.filling()) marks_.vouched = sent_.vouched = 0;  // or its deleted rows would spread
-  parts_.replica.holdings().Vouch(marks_.vouched);
   if (marks_.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
 }
 
@@ -51,7 +47,7 @@ void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due
   self_.cut = filling ? 0 : marks_.cut;
   self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
-  self_.gc_watermark = parts_.replica.cuts().all;
+  self_.gc_watermark = parts_.replica.cuts().gc_watermark;
   if (parts_.handoff.counted() && parts_.replica.holds_no_data_hints())
     readiness_.Advance(turn, parts_.coordinator);
   if (heartbeat_due) self_.ready = readiness_.Ready(turn, parts_.step_filter.step_ms(), drift_ms_);
@@ -61,7 +57,8 @@ void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due
     } else {
       Confirm(turn);
     }
-    if (!on_its_way_ && sent_ != marks_ && parts_.replica.health().ok()) Persist(turn);  // a batch failed
+    if (!on_its_way_ && sent_ != marks_ && parts_.replica.disk().health().ok())
+      Persist(turn);  // a batch failed
   }
   parts_.exchange.Confirmed(Least(turn, &peer::CutReport::confirmed));
   uint64_t exchanged = Least(turn, &peer::CutReport::exchanged);
@@ -79,7 +76,7 @@ void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due
   }
   HearCuts(turn);
   assert(parts_.replica.cuts().BrokenOrder().empty());
-  self_.gc_watermark = parts_.replica.cuts().all;
+  self_.gc_watermark = parts_.replica.cuts().gc_watermark;
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
@@ -89,14 +86,15 @@ void StableCut::Confirm(const Turn& turn) {
     const uint64_t ready = Least(turn, &peer::CutReport::ready);
     if (ready <= marks_.confirmed || !parts_.handoff.knows_all()) return;
     candidate_ = ready;
-    parts_.replica.holdings().MintAbove(ready);  // The promise will not wait for later operations.
+    parts_.replica.watermarks().OnConfirmationBegun(
+        ready);  // The promise will not wait for later operations.
     if (first_candidate_ == 0) first_candidate_ = ready;
     begun_before_ = parts_.coordinator.next_op();
   }
   if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
   assert(!turn.layouts.cut_rests() && !hands_over_);  // rows that still move could pass for old ones
   sent_.confirmed = std::max(sent_.confirmed, std::exchange(candidate_, 0));
-  parts_.replica.holdings().Confirm(sent_.confirmed);
+  parts_.replica.watermarks().OnConfirmed(sent_.confirmed);
   Persist(turn);
 }
 
@@ -105,7 +103,7 @@ void StableCut::Persist(const Turn& turn) {
   Holdings& holdings = parts_.replica.holdings();
   if (holdings.strays() == Strays::kSound) {
     sent_.vouched = std::max({sent_.vouched, sent_.cut, sent_.all, HighestOfThisLayout(turn)});
-    holdings.Vouch(sent_.vouched);
+    parts_.replica.watermarks().OnVouched(sent_.vouched);
   }
   on_its_way_ = true;
   turn.out.cuts = sent_;
@@ -117,12 +115,12 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
   marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut),
             std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused),
             std::max(marks_.vouched, marks.vouched)};
-  parts_.replica.holdings().Hold(marks_.cut);
+  parts_.replica.watermarks().OnCutDurable(marks_.cut);
 }
 
 bool StableCut::Receive(NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat) {
   const peer::CutReport& state = heartbeat.cuts;
-  parts_.replica.holdings().PeerHolds(from, state.incomplete ? state.kept_cut : state.cut);
+  parts_.replica.watermarks().OnPeerCut(from, state.incomplete ? state.kept_cut : state.cut);
   return std::exchange(members_[from], Member{op, fence, state, heartbeat.clock.wall_ms}).fence != fence;
 }
 
@@ -146,27 +144,21 @@ bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutReport& state) c
 }
 
 void StableCut::HearCuts(const Turn& turn) {
-  parts_.replica.holdings().AllHold(Least(turn, &peer::CutReport::cut));
+  parts_.replica.watermarks().OnAllMembersHold(Least(turn, &peer::CutReport::cut));
   for (const auto& [node, member] : members_) HearCutsOf(turn, member.state);
   NoteCuts(turn);
 }
 
 void StableCut::HearCutsOf(const Turn& turn, const peer::CutReport& state) {
-  Replica& replica = parts_.replica;
-  // No cut was ever ahead of any member's clock: nothing is collected by one that is.
-  const uint64_t present = CounterOfMillis(turn.now.wall_ms + drift_ms_);
-  if (state.gc_watermark <= present) replica.holdings().AllHold(state.gc_watermark);
-  replica.holdings().SomeMemberCollects(state.gc_watermark);
-  // This node's clock may have gone back: it mints above whatever it is told.
-  replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.gc_watermark}));
+  parts_.replica.watermarks().OnPeerWatermarks(state, CounterOfMillis(turn.now.wall_ms + drift_ms_));
 }
 
 void StableCut::NoteCuts(const Turn& turn) {
   Replica& replica = parts_.replica;
-  if (replica.filling() || replica.holdings().gaining()) replica.holdings().FullReplicasHold(CutOfFull(turn));
+  if (replica.filling() || replica.holdings().gaining()) replica.watermarks().OnSourcesHold(CutOfFull(turn));
   // In the batch of the first rows that are collected by it, or before.
   const CutMarks before = sent_;
-  sent_.all = replica.cuts().all;
+  sent_.all = replica.cuts().gc_watermark;
   if (IsExcused()) sent_.excused = std::max(sent_.excused, std::min(replica.cuts().heard_of, kCounterMax));
   if (replica.holdings().strays() == Strays::kUnchecked) CheckStrays(turn);
   const bool vouches_for_more =
@@ -205,7 +197,7 @@ void StableCut::CheckStrays(const Turn& turn) {
 void StableCut::LayoutsChanged(const Turn& turn) {
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
-  if (joins) parts_.replica.holdings().DoubtMintFloor();
+  if (joins) parts_.replica.watermarks().OnJoinBegun();
   Holdings& holdings = parts_.replica.holdings();
   // A newcomer whose join is aborted can hand over only what it has vouched for by then.
   if (holdings.strays() == Strays::kSound && sent_.vouched < std::max(sent_.cut, sent_.all)) Persist(turn);
@@ -230,7 +222,7 @@ void StableCut::LayoutsChanged(const Turn& turn) {
 
 bool StableCut::LearnMintFloor(const Turn& turn) {
   if (parts_.replica.cuts().known || turn.view() == nullptr || !KnowsWhatWasPromised(turn)) return false;
-  parts_.replica.holdings().TrustMintFloor();
+  parts_.replica.watermarks().OnFloorLearned();
   return true;
 }
 
@@ -250,14 +242,14 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
 
 void StableCut::Filled(const Turn& turn) {
   sent_.cut = marks_.cut = CutOfSources(turn);
-  parts_.replica.holdings().HoldAfterRefill(marks_.cut);
+  parts_.replica.watermarks().OnRefillComplete(marks_.cut);
   Persist(turn);
 }
 
 // The sources may have left or be down by now, but each of them has held the cut of all. Without that cut
 // this node could neither heal a replica, nor show an older copy what was deleted.
 uint64_t StableCut::CutOfSources(const Turn& turn) {
-  return stranger_ ? 0 : std::max(CutOfFull(turn), parts_.replica.cuts().all);
+  return stranger_ ? 0 : std::max(CutOfFull(turn), parts_.replica.cuts().gc_watermark);
 }
 
 // What the replicas hold that do not fill, by the range for which that is least: one of which all replicas

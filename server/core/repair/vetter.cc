@@ -55,7 +55,7 @@ void Vetter::FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply
   // A replica that refills has no say. Nor has one that cannot read the row: its copy is lost anyway.
   const bool abstains =
       reply.code == absl::StatusCode::kDataLoss ||
-      (reply.code == absl::StatusCode::kUnavailable && replica_.holdings().CutOfPeer(from) == 0);
+      (reply.code == absl::StatusCode::kUnavailable && replica_.watermarks().CutOfPeer(from) == 0);
   if (ok) vetted.answers[from] = {std::move(reply.record), reply.cut};
   if ((!ok && !abstains) || (vetted.awaited.empty() && !Decide(turn, op, vetted))) cases_.erase(found);
 }

@@ -1,17 +1,16 @@
-// The watermarks by which a node decides what it may erase, refuse and write. Each is a counter (dot.h), and
-// has the same name here, on disk (CutMarks) and in messages (peer::CutReport). docs/design/deletes.md has
-// the protocol.
+// The watermarks by which a node decides what it may erase, refuse and write. Each is a timestamp (dot.h).
+// CutMarks holds some of them on disk, and peer::CutReport in heartbeats.
 //
 // These orders always hold:
 //
-//   all <= forgotten <= highest      cut <= highest      full <= highest      cut <= heard_of
+//   gc_watermark <= forgotten <= highest      cut <= highest      full <= highest      cut <= heard_of
 //
-// A full member also has all <= cut <= confirmed. But a node that joins or refills takes its cut from others,
-// so no code may rely on that.
+// A member with a complete store also has gc_watermark <= cut <= confirmed. But a node that joins or refills
+// takes its cut from others, so no code may rely on that.
 //
 // While a process runs, they only rise, with two exceptions. `full` follows the replicas that are up. And
 // `cut` is set once at the end of a refill, because the cut of the lost store says nothing about the new one.
-// A restart keeps `confirmed`, `cut`, `all` and `vouched`, unless the store must refill.
+// A restart keeps `confirmed`, `cut`, `gc_watermark` and `vouched`, unless the store must refill.
 #pragma once
 
 #include <cstdint>
@@ -22,18 +21,18 @@ namespace gyre {
 struct Cuts {
   // This node stamps no write at or below it, and stores no hint with such a value.
   uint64_t confirmed = 0;
-  // This node's stable cut: as a full replica, it has seen every write and delete up to it.
+  // This node's stable cut: as a complete replica, it has seen every write and delete up to it.
   uint64_t cut = 0;
   // Every member has held this cut. This node erases the tombstones and expired values up to it.
-  uint64_t all = 0;
-  // The highest `all` that any member has reported. Tombstones up to it may be gone somewhere.
+  uint64_t gc_watermark = 0;
+  // The highest GC watermark that any member has reported. Tombstones up to it may be gone somewhere.
   uint64_t forgotten = 0;
-  // The highest `cut` that any member has reported. Every full replica has seen all writes up to it.
+  // The highest `cut` that any member has reported. Every complete replica has seen all writes up to it.
   uint64_t highest = 0;
   // The highest `confirmed` or `cut` that any member has reported, or that this node is about to confirm.
   // This node stamps its writes above it.
   uint64_t heard_of = 0;
-  // While this node refills or gains ranges: in each of its ranges, some full replica holds this cut.
+  // While this node refills or has pending ranges: in each of its ranges, a complete replica holds this cut.
   uint64_t full = 0;
   // No row on this disk, in whatever range, holds a value that was deleted up to it.
   uint64_t vouched = 0;
@@ -43,7 +42,7 @@ struct Cuts {
 
   // The first order above that does not hold. Empty if all do.
   std::string_view BrokenOrder() const {
-    if (all > forgotten) return "all <= forgotten";
+    if (gc_watermark > forgotten) return "gc_watermark <= forgotten";
     if (forgotten > highest) return "forgotten <= highest";
     if (cut > highest) return "cut <= highest";
     if (full > highest) return "full <= highest";
@@ -54,7 +53,7 @@ struct Cuts {
   std::string_view FallenSince(const Cuts& before, bool refill_has_ended) const {
     if (confirmed < before.confirmed) return "confirmed";
     if (cut < before.cut && !refill_has_ended) return "cut";
-    if (all < before.all) return "all";
+    if (gc_watermark < before.gc_watermark) return "gc_watermark";
     if (forgotten < before.forgotten) return "forgotten";
     if (highest < before.highest) return "highest";
     if (heard_of < before.heard_of) return "heard_of";

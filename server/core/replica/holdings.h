@@ -25,24 +25,11 @@ enum class Strays : uint8_t {
   kSuspect,
 };
 
-// What becomes of a node's row when a record arrives.
-struct Intake {
-  enum Verdict : uint8_t {
-    kTaken,
-    kHealed,    // taken, with an old value that this full replica should have had
-    kOutdated,  // refused as a whole: it may hold a value whose tombstone is gone
-    kDisputed,  // not taken yet: the own row may hold such a value, and must be vetted first
-  };
-  Verdict verdict = kTaken;
-  RecordBytes row;  // the own one, unless it was taken
-  bool taken() const { return verdict <= kHealed; }
-};
-
 // A value of its node's Replica. Not thread-safe.
 class Holdings {
  public:
   // `filling`: the store was lost, and with it what this node had confirmed and promised.
-  explicit Holdings(bool filling) : filling_(filling), cuts_{.known = !filling} {}
+  explicit Holdings(bool filling) : filling_(filling) {}
 
   void LayoutsChanged() {
     ++changes_;
@@ -89,13 +76,9 @@ class Holdings {
   // still count as filling.
   void SetFullRanges(KeySpans spans) { full_ranges_ = std::move(spans); }
   const KeySpans& full_ranges() const { return full_ranges_; }
-  uint64_t cut_of_full_ranges() const { return std::max(cuts_.full, cuts_.all); }
 
   void SetOrphans(Orphans orphans) { orphans_ = std::move(orphans); }
-  // nullptr: there are none any more.
-  const Orphans* orphans() const {
-    return orphans_.spans.empty() || cuts_.forgotten > orphans_.until_cut ? nullptr : &orphans_;
-  }
+  const Orphans& orphans() const { return orphans_; }
   // A store that refills is always suspect.
   Strays strays() const { return strays_; }
   void SetStrays(Strays strays) { strays_ = filling_ ? Strays::kSuspect : strays; }
@@ -107,94 +90,7 @@ class Holdings {
   void SetDropping(bool dropping) { dropping_ = dropping; }
   bool dropping() const { return dropping_; }
 
-  // News of the stable cut; Cuts says what each number means.
-  void Confirm(uint64_t cut) {
-    assert(cut >= cuts_.confirmed);
-    cuts_.confirmed = cut;
-  }
-  void Hold(uint64_t cut) {
-    assert(cut >= cuts_.cut);
-    HoldAfterRefill(cut);
-  }
-  void HoldAfterRefill(uint64_t cut) {
-    cuts_.cut = cut;
-    SomeMemberHolds(cut);
-    MintAbove(cut);
-  }
-  void AllHold(uint64_t cut) {
-    cuts_.all = std::max(cuts_.all, cut);
-    SomeMemberCollects(cut);
-  }
-  void SomeMemberCollects(uint64_t cut) {
-    cuts_.forgotten = std::max(cuts_.forgotten, cut);
-    SomeMemberHolds(cut);
-  }
-  void SomeMemberHolds(uint64_t cut) { cuts_.highest = std::max(cuts_.highest, cut); }
-  void Vouch(uint64_t cut) {
-    assert(cut >= cuts_.vouched);
-    assert(cut == 0 || !filling_);  // A store that refills may hold deleted values of any age.
-    cuts_.vouched = cut;
-  }
-  void FullReplicasHold(uint64_t cut) {
-    assert(cut <= cuts_.highest);
-    cuts_.full = cut;
-  }
-  // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
-  void PeerHolds(NodeId node, uint64_t cut) {
-    peer_cuts_[node] = cut;
-    SomeMemberHolds(cut);
-  }
-  std::optional<uint64_t> CutOfPeer(NodeId node) const {  // nullopt: it has not said one
-    const auto said = peer_cuts_.find(node);
-    return said == peer_cuts_.end() ? std::nullopt : std::optional(said->second);
-  }
-  void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
-  // Between these two it mints nothing.
-  void DoubtMintFloor() { cuts_.known = false; }
-  void TrustMintFloor() { cuts_.known = true; }
-  const Cuts& cuts() const { return cuts_; }
-  // The cut under which this node reads a row, or rows of a span; 0 while it fills.
-  uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.cut; }
-  uint64_t read_cut(std::string_view begin, std::string_view end) const {
-    return filling(begin, end) ? 0 : cuts_.cut;
-  }
-  // Values at or below this cut are old: this node has them, or gets them from a full replica.
-  uint64_t CutToMeet(const Turn& turn, std::string_view row_key) const;
-  // This node does not hold the cut that all members once held. It has refilled or joined since, or still
-  // does.
-  bool lacks_cut_of_all() const { return filling_ || cuts_.cut < cuts_.all; }
-  // The cut by which a row is collected. A tombstone must stay until this node or another replica of the row
-  // holds a cut above it: an older copy of a disk may still bring the deleted value.
-  uint64_t collect_cut(const Turn& turn, std::string_view row_key) const {
-    return lacks_cut_of_all() ? std::min(cuts_.all, CutOfReplicas(turn, row_key)) : cuts_.all;
-  }
-  // Judges a record of another node, and merges it by version vectors. The lack of a value in `theirs` never
-  // takes it out of `own`. Fails as MergeBytes does.
-  absl::StatusOr<Intake> Take(const Turn& turn, std::string_view row_key, const RecordBytes& own,
-                              const CutRecord& theirs, ConflictRule rule) const;
-  // What stays of a row in doubt, if `full` is the merge of all full replicas under their lowest cut.
-  static absl::StatusOr<RecordBytes> Vetted(const RecordBytes& own, const CutRecord& full, ConflictRule rule);
-  // What this node mints must be above; before `cuts().known` it mints nothing.
-  uint64_t mint_floor() const { return std::max(cuts_.confirmed, cuts_.heard_of); }
-
-  RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
-
-  void SetHealth(StoreHealth health);
-  // Not OK while the disk takes no writes at all.
-  const absl::Status& health() const { return health_; }
-  // Not OK while it takes no new values.
-  const absl::Status& room() const { return room_; }
-  // Not OK while it refuses clients' deletes.
-  const absl::Status& room_for_deletes() const { return room_for_deletes_; }
-  bool takes_repairs() const { return takes_repairs_; }
-  bool takes_tombstones() const { return takes_tombstones_; }
-  bool hints_yield() const { return hints_yield_; }
-
  private:
-  bool IsOutdated(const Turn& turn, std::string_view row_key, const RecordBytes& own,
-                  const CutRecord& theirs) const;
-  uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
-
   bool filling_;
   bool awaits_handover_ = false;
   KeySpans full_ranges_;
@@ -203,15 +99,7 @@ class Holdings {
   bool gaining_ready_ = true;
   bool dropping_ = false;
   uint64_t changes_ = 0;  // counts the changes of the layouts, and of where it fills
-  Cuts cuts_;
-  std::map<NodeId, uint64_t> peer_cuts_;
   Strays strays_ = Strays::kSuspect;
-  absl::Status health_;
-  absl::Status room_;
-  absl::Status room_for_deletes_;
-  bool takes_repairs_ = true;
-  bool hints_yield_ = false;
-  bool takes_tombstones_ = true;
 };
 
 }  // namespace gyre

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/core/layout/replica_set.h"
-#include "storage/format/register_codec.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -16,28 +15,16 @@ uint64_t BytesOf(const std::string& row_key, const RecordBytes& record) {
   return row_key.size() + (record ? record->size() : 0);
 }
 
-// What a hint counts for: the hinted row's key and the record.
-uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
-  return record ? HintedRowKey(hint_key).size() + record->size() : 0;
-}
-
 // Rows of one page share an answer, which saves the lane a message for each row.
 bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
   const bool comes_in_pages = a.cause == RowCause::kStreamed || a.cause == RowCause::kWritten;
   return a.op == b.op && comes_in_pages && a.asked_by == turn.self && b.asked_by == turn.self;
 }
 
-// The tombstone of a linearizable key is an ordinary version, which holds an empty register.
-bool HoldsValue(const RecordBytes& row, ConflictRule rule) {
-  if (rule != ConflictRule::kLinearizable) return NewestPut(*row).dot.counter != 0;
-  const absl::StatusOr<std::optional<Register>> state = DecodeRegister(row);
-  return !state.ok() || (state->has_value() && (*state)->version != 0);
-}
-
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
-  if (!health().ok()) return health().code();
+  if (!disk_.health().ok()) return disk_.health().code();
   // The disk is too far behind. A hint or anti-entropy brings the record later.
   if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
     return absl::StatusCode::kResourceExhausted;
@@ -69,15 +56,6 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   return absl::StatusCode::kOk;
 }
 
-bool Replica::HasRoomFor(const peer::StoreRow& store, ConflictRule rule, const RecordBytes& before,
-                         const RecordBytes& after) const {
-  if (holdings_.room().ok() || after == nullptr || after == before) return true;
-  if (!holdings_.takes_tombstones()) return false;
-  if (holdings_.takes_repairs() && store.repair && !store.hint_for) return true;
-  if (store.as_delete && holdings_.room_for_deletes().ok()) return true;
-  return !HoldsValue(after, rule) || (before != nullptr && after->size() < before->size());
-}
-
 absl::StatusOr<Intake> Replica::Take(const Turn& turn, const std::string& row_key, const RecordBytes& own,
                                      const CutRecord& theirs, ConflictRule rule) {
   // Hints are merged as they came: none of what they hold is at or below a cut.
@@ -86,7 +64,7 @@ absl::StatusOr<Intake> Replica::Take(const Turn& turn, const std::string& row_ke
     if (!merged.ok()) return merged.status();
     return Intake{Intake::kTaken, *std::move(merged)};
   }
-  absl::StatusOr<Intake> intake = holdings_.Take(turn, row_key, own, theirs, rule);
+  absl::StatusOr<Intake> intake = JudgeAndMerge(turn, row_cuts(), row_key, own, theirs, rule);
   if (!intake.ok()) return intake;
   if (intake->verdict == Intake::kHealed) ++rows_healed_;
   if (intake->verdict == Intake::kDisputed && disputed_.size() < kDisputedMax) disputed_.insert(row_key);
@@ -128,10 +106,10 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   const bool below = intake->verdict == Intake::kOutdated;
   RecordBytes merged = std::move(intake->row);
   if (!below && !store.hint_for) {
-    merged = holdings_.WithoutCollectible(turn, key, std::move(merged));
+    merged = row_cuts().WithoutCollectible(turn, key, std::move(merged));
     if (IsEmptyRecord(merged)) merged = nullptr;
   }
-  if (!HasRoomFor(store, rule, row->latest, merged)) return answer(holdings_.room().code());
+  if (!disk_.HasRoomFor(store, rule, row->latest, merged)) return answer(disk_.room().code());
   if (store.hint_for && !HintFits(turn, key, *row, merged))
     return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);
@@ -143,7 +121,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     turn.Send(input.from, 0,
               peer::StoreRow{.row_key = store.row_key,
                              .record = merged ? merged : EmptyRecord(),
-                             .cut = holdings_.read_cut(store.row_key),
+                             .cut = row_cuts().ForRead(store.row_key),
                              .repair = true,
                              .returned_for = input.message.op});
   }
@@ -170,50 +148,6 @@ void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
             peer::StoreRow{.row_key = row_key, .record = record, .hint_for = node, .repair = true});
 }
 
-bool Replica::HintFits(const Turn& turn, const std::string& hint_key, const RowTable::Entry& row,
-                       const RecordBytes& after) {
-  const uint64_t bytes = BytesOfHint(hint_key, after);
-  const uint64_t now = BytesOfHint(hint_key, row.latest);
-  if (bytes <= now) return true;
-  NodeId target;
-  std::string_view row_key;
-  ParseHintKey(hint_key, target.value, row_key);
-  const uint64_t limit = turn.IsFar(target) ? hint_bytes_max_ / 2 : hint_bytes_max_;
-  // Hints that are not synced yet count too, or a burst of them could exceed the limit.
-  if (!holdings_.hints_yield() && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= limit) return true;
-  ++hints_refused_;
-  return false;
-}
-
-void Replica::Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after) {
-  uint64_t node = 0;
-  std::string_view row_key;
-  if (!ParseHintKey(hint_key, node, row_key)) return;
-  ++hint_changes_;
-  HintCount& count = hints_[NodeId{node}];
-  const auto add = [&](uint64_t& to, uint64_t plus, uint64_t minus) {
-    to = to + plus - std::min(to + plus, minus);
-  };
-  const uint64_t plus = BytesOfHint(hint_key, after);
-  const uint64_t minus = BytesOfHint(hint_key, before);
-  const auto is_data = [](const RecordBytes& record) { return record && !IsEmptyRecord(record) ? 1 : 0; };
-  add(count.hints, after ? 1 : 0, before ? 1 : 0);
-  add(count.data, is_data(after), is_data(before));
-  add(data_hints_, is_data(after), is_data(before));
-  add(count.bytes, plus, minus);
-  add(hint_bytes_, plus, minus);
-  if (count.hints == 0) hints_.erase(NodeId{node});
-  if (after == nullptr) ++hints_delivered_[NodeId{node}];
-}
-
-void Replica::ForgetHintCount(NodeId node) {
-  const auto count = hints_.find(node);
-  if (count == hints_.end()) return;
-  hint_bytes_ -= std::min(hint_bytes_, count->second.bytes);
-  data_hints_ -= std::min(data_hints_, count->second.data);
-  hints_.erase(count);
-}
-
 void Replica::NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs) {
   if (ours == theirs || theirs == nullptr) return;
   if (SeenCounter(*theirs, clock_.actor()) > KnownOf(clock_.actor(), ours)) clock_.Retire();
@@ -231,7 +165,7 @@ void Replica::NoticeOwnDots(const RecordBytes& ours, const CausalContext& claime
 
 // What was collected is known, too.
 uint64_t Replica::KnownOf(const Actor& actor, const RecordBytes& row) const {
-  return std::max(row ? SeenCounter(*row, actor) : 0, cuts().all);
+  return std::max(row ? SeenCounter(*row, actor) : 0, cuts().gc_watermark);
 }
 
 void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
@@ -258,8 +192,8 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (fetch.hint_for && (row->committed == nullptr || IsEmptyRecord(row->committed))) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
-  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : holdings_.read_cut(key)};
-  if (in_full_range) reply.cut = holdings_.cut_of_full_ranges();
+  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : row_cuts().ForRead(key)};
+  if (in_full_range) reply.cut = row_cuts().ForRefilledRanges();
   reply.expects_hints = expected_hints_.any(turn.now.steady);
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
   answer(std::move(reply));
@@ -281,7 +215,7 @@ void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchR
   if (write == nullptr) return;
   RecordBytes marked = WithSuperseded(reply.record, *write);
   // Below the cut, the row may have been collected with all that it had seen.
-  reply.replaced = marked != reply.record || write->dot.counter <= cuts().all;
+  reply.replaced = marked != reply.record || write->dot.counter <= cuts().gc_watermark;
   if (fetch.marks) reply.record = std::move(marked);
 }
 
@@ -303,8 +237,8 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
 
 void Replica::ReadPage(const Turn& turn, PageRequest request) const {
   request.layout = turn.layouts.mark();
-  request.cut = holdings_.read_cut(request.page.after, request.page.end);
-  if (filling() && request.for_a_client()) request.cut = holdings_.cut_of_full_ranges();
+  request.cut = row_cuts().ForRead(request.page.after, request.page.end);
+  if (filling() && request.for_a_client()) request.cut = row_cuts().ForRefilledRanges();
   request.holdings = holdings_.changes();
   request.expects_hints = request.for_a_client() && expected_hints_.any(turn.now.steady);
   turn.out.page_reads.push_back(std::move(request));
@@ -324,10 +258,7 @@ void Replica::Write(const Turn& turn, OpId op, const std::string& row_key, RowTa
 
 void Replica::Commit(const Turn& turn, RowCommit change) {
   bytes_on_the_way_ += BytesOf(change.row_key, change.after);
-  if (IsHintKey(change.row_key)) {
-    ++hint_commits_;
-    hint_bytes_on_the_way_ += BytesOfHint(change.row_key, change.after);
-  }
+  if (IsHintKey(change.row_key)) hints_.OnCommitBegun(change);
   ++commits_begun_;
   change.before = change.row->latest;
   rows_.Change(*change.row, change.after);
@@ -352,13 +283,9 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
   for (const RowCommit& row : rows) {
     bytes_on_the_way_ -= BytesOf(row.row_key, row.after);
     const bool is_hint = IsHintKey(row.row_key);
-    if (is_hint) {
-      --hint_commits_;
-      hint_bytes_on_the_way_ -= BytesOfHint(row.row_key, row.after);
-    }
+    if (is_hint) hints_.OnCommitEnded(row, ok);
     if (ok) {
       rows_.ChangeCommitted(*row.row, row.after);
-      if (is_hint) Count(row.row_key, row.before, row.after);
     } else {
       rows_.ChangeFailed(*row.row);
     }
@@ -391,7 +318,7 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
 }
 
 void Replica::PersistClock(const Turn& turn, uint64_t floor) {
-  if (clock_on_its_way_ || !health().ok()) return;
+  if (clock_on_its_way_ || !disk_.health().ok()) return;
   clock_.RewindIfAhead(turn.time_ms, drift_ms_);
   if (floor == 0 && !clock_.NeedsPersist(turn.time_ms)) return;
   turn.out.actor = clock_.StateToPersist(turn.time_ms, floor, drift_ms_);

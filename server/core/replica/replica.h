@@ -4,7 +4,6 @@
 
 #include <absl/status/status.h>
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -15,32 +14,31 @@
 #include "server/core/layout/key_span.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/replica/disk_admission.h"
 #include "server/core/replica/expected_hints.h"
+#include "server/core/replica/hint_accounting.h"
 #include "server/core/replica/holdings.h"
+#include "server/core/replica/merge_policy.h"
 #include "server/core/replica/recent_writes.h"
+#include "server/core/replica/row_cuts.h"
 #include "server/core/replica/row_table.h"
 #include "server/core/replica/span_probes.h"
+#include "server/core/replica/watermarks.h"
 #include "storage/causal/actor_clock.h"
 
 namespace gyre {
 
-// Hints that are durable here, for one node.
-struct HintCount {
-  uint64_t hints = 0;
-  uint64_t data = 0;  // of them, that hold a record: a fallback's
-  uint64_t bytes = 0;
-  bool operator==(const HintCount&) const = default;
-};
-
 class Replica {
  public:
   // `filling`: its store was lost, and with it what it had confirmed and promised.
-  Replica(const NodeLimits& limits, Headroom& headroom, ActorClock clock, bool filling)
+  Replica(const NodeLimits& limits, Headroom& headroom, ActorClock clock, const CutMarks& stored,
+          bool filling)
       : headroom_(headroom),
         drift_ms_(limits.drift_ms),
         slow_(limits.slow),
-        hint_bytes_max_(limits.hint_bytes),
+        hints_(limits.hint_bytes),
         holdings_(filling),
+        watermarks_(stored, filling),
         rows_(limits.row_cache_bytes),
         clock_(clock) {}
 
@@ -90,7 +88,7 @@ class Replica {
   bool has_erased() const { return !erased_.empty(); }
   std::vector<RowErased> TakeErased() { return std::exchange(erased_, {}); }
 
-  // Holdings::Take for a row that is about to be changed. It counts what is healed, and notes what is
+  // JudgeAndMerge for a row that is about to be changed. It counts what is healed, and notes what is
   // disputed.
   absl::StatusOr<Intake> Take(const Turn& turn, const std::string& row_key, const RecordBytes& own,
                               const CutRecord& theirs, ConflictRule rule);
@@ -111,40 +109,36 @@ class Replica {
   // Tries to store a hint for `node`: a marker if `record` is empty, else a data hint (repair/handoff.h). It
   // sends this node a StoreRow, which may be refused for lack of room. A node declared dead gets no markers.
   void Owe(const Turn& turn, NodeId node, const std::string& row_key, const RecordBytes& record) const;
-  // By node; without those for which nothing is held.
-  const std::map<NodeId, HintCount>& hints() const { return hints_; }
-  // By node, hints that were erased, because they were delivered or obsolete. Rising numbers.
-  const std::map<NodeId, uint64_t>& hints_delivered() const { return hints_delivered_; }
-  // Changes of hints that became durable. A rising number.
-  uint64_t hint_changes() const { return hint_changes_; }
-  uint64_t hints_refused() const { return hints_refused_; }  // at the limit
   void SetLimits(const NodeLimits& limits) {
     slow_ = limits.slow;
-    hint_bytes_max_ = limits.hint_bytes;
+    hints_.OnLimitChanged(limits.hint_bytes);
   }
   // Records with a counter further ahead of this node's clock than clocks may be.
   uint64_t records_from_the_future() const { return records_from_the_future_; }
   // Stores that no peer in its right mind asks for.
   uint64_t stores_refused() const { return stores_refused_; }
-  // Whether the limit lets the hint at `hint_key`, which `row` has in hand, become `after`; counts it when
-  // not. What is on its way to disk counts as held, and a hint that does not grow always fits.
-  // Hints for other regions stop at half the limit, so that a cut link leaves room for local fallbacks.
+  // As HintAccounting::Admit, for the hint that `row` holds.
   bool HintFits(const Turn& turn, const std::string& hint_key, const RowTable::Entry& row,
-                const RecordBytes& after);
-  // What was on disk before this life.
-  void CountHint(const std::string& hint_key, const RecordBytes& record) { Count(hint_key, nullptr, record); }
-  void ForgetHintCount(NodeId node);  // none was found on disk
+                const RecordBytes& after) {
+    return hints_.Admit(turn, hint_key, row.latest, after, disk_.refuses_hints());
+  }
 
   Holdings& holdings() { return holdings_; }
   const Holdings& holdings() const { return holdings_; }
-  // The three facts of it that nearly every part asks for.
-  const Cuts& cuts() const { return holdings_.cuts(); }
+  Watermarks& watermarks() { return watermarks_; }
+  const Watermarks& watermarks() const { return watermarks_; }
+  DiskAdmission& disk() { return disk_; }
+  const DiskAdmission& disk() const { return disk_; }
+  HintAccounting& hints() { return hints_; }
+  const HintAccounting& hints() const { return hints_; }
+  RowCuts row_cuts() const { return {holdings_, watermarks_}; }
+  // The two facts that nearly every part asks for.
+  const Cuts& cuts() const { return watermarks_.cuts(); }
   bool filling() const { return holdings_.filling(); }
-  const absl::Status& health() const { return holdings_.health(); }
 
   // Nothing is held for others that only they and this node may have, nor about to be.
-  bool holds_no_data_hints() const { return data_hints_ == 0 && !hints_on_their_way(); }
-  bool holds_no_hints() const { return hints_.empty() && !hints_on_their_way(); }
+  bool holds_no_data_hints() const { return !hints_.has_data_hints() && !hints_on_their_way(); }
+  bool holds_no_hints() const { return hints_.by_node().empty() && !hints_on_their_way(); }
 
   // Too much waits for the disk already: whoever can wait with what leads to more commits should.
   bool disk_is_behind() const {
@@ -163,13 +157,10 @@ class Replica {
   static constexpr uint64_t kBytesOnTheWayFull = 128 << 20;
   static constexpr size_t kDisputedMax = 32768;  // the next comparison finds the others again
 
-  bool hints_on_their_way() const { return hint_commits_ > 0 || rows_.parked_hints() > 0; }
+  bool hints_on_their_way() const { return hints_.is_committing() || rows_.parked_hints() > 0; }
   uint64_t KnownOf(const Actor& actor, const RecordBytes& row) const;
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
-  void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
-  bool HasRoomFor(const peer::StoreRow& store, ConflictRule rule, const RecordBytes& before,
-                  const RecordBytes& after) const;
   void RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code);
   void Remember(const Turn& turn, const std::string& record, const RecordBytes& before);
   void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);
@@ -178,19 +169,13 @@ class Replica {
   Headroom& headroom_;
   const uint64_t drift_ms_;
   Micros slow_;
-  uint64_t hint_bytes_max_;
-  std::map<NodeId, HintCount> hints_;
-  std::map<NodeId, uint64_t> hints_delivered_;
-  uint64_t hint_bytes_ = 0;             // durable
-  uint64_t hint_bytes_on_the_way_ = 0;  // of hints that are becoming durable
-  uint64_t hints_refused_ = 0;
-  uint64_t hint_changes_ = 0;
-  uint64_t data_hints_ = 0;
-  uint64_t hint_commits_ = 0;  // on their way to disk
   uint64_t stores_refused_ = 0;
   uint64_t records_from_the_future_ = 0;
   uint64_t bytes_on_the_way_ = 0;  // of rows and hints that are becoming durable
+  DiskAdmission disk_;
+  HintAccounting hints_;
   Holdings holdings_;
+  Watermarks watermarks_;
   std::vector<RowErased> erased_;
   std::set<std::string> disputed_;
   uint64_t rows_healed_ = 0;

@@ -31,7 +31,7 @@ void Replica::Erase(const Turn& turn, EraseRow asked) {
 RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const RecordBytes& row) const {
   switch (asked.cause) {
     case RowCause::kCollected:
-      return Collected(row, holdings_.collect_cut(turn, asked.row_key));
+      return Collected(row, row_cuts().ForCollection(turn, asked.row_key));
     case RowCause::kDelivered:
       assert(IsHintKey(asked.row_key));
       return nullptr;
@@ -45,8 +45,8 @@ RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const Reco
       ParseRowKey(asked.row_key, parts);
       const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
       if (keyspace == nullptr || !holdings_.doubts(asked.row_key)) return row;
-      return holdings_.WithoutCollectible(
-          turn, asked.row_key, Holdings::Vetted(row, asked.full, keyspace->conflict).value_or(row));
+      return row_cuts().WithoutCollectible(turn, asked.row_key,
+                                           VerifiedRow(row, asked.full, keyspace->conflict).value_or(row));
     }
     case RowCause::kWritten:
     case RowCause::kMerged:

@@ -130,9 +130,9 @@ ChangesResult ChangeFeed::Read(const Watched& watched, const ChangesCall& call, 
 }
 
 void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResult result) const {
-  const uint64_t now_ms = std::max({turn.time_ms, MillisOfCounter(holdings_.mint_floor())});
+  const uint64_t now_ms = std::max({turn.time_ms, MillisOfCounter(replica_.watermarks().timestamp_floor())});
   result.newest_counter = CounterOfMillis(now_ms + clock_.drift_ms);
-  result.cut_of_all = holdings_.cuts().forgotten;
+  result.cut_of_all = replica_.cuts().forgotten;
   if (question.call.sources_version < sources_version_) {
     const KeyspaceSpec& keyspace = *turn.view()->Keyspace(question.keyspace);
     const NodeId asked = question.poller.relay ? question.poller.relay : turn.self;
@@ -159,8 +159,8 @@ bool ChangeFeed::IsNews(const RowCommit& row) const {
   // Today's full ranges do not tell: a new layout or the end of the refill may have cleared them since.
   if (row.cause == RowCause::kVetted) return true;
   if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
-  if (NewestCounter(*row.after) > holdings_.cuts().forgotten) return true;
-  return row.cause != RowCause::kStreamed && !holdings_.filling(row.row_key);
+  if (NewestCounter(*row.after) > replica_.cuts().forgotten) return true;
+  return row.cause != RowCause::kStreamed && !replica_.holdings().filling(row.row_key);
 }
 
 void ChangeFeed::EndListsIf(auto ends) {

@@ -7,7 +7,7 @@
 #include "server/core/base/agreed_clock.h"
 #include "server/core/base/split_mix.h"
 #include "server/core/message/turn.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/replica.h"
 #include "server/core/watch/change_list.h"
 #include "server/core/watch/poll_relay.h"
 #include "server/core/watch/waiting_questions.h"
@@ -34,8 +34,8 @@ class ChangeFeed {
   static constexpr size_t kReplyBytesMax = 64 << 10;  // the key that reaches this is the last
 
   // `first_op` must differ from that of the node's other process runs. The references must outlive this.
-  ChangeFeed(const Holdings& holdings, const AgreedClock& clock, size_t bytes_max, NodeId self, OpId first_op)
-      : holdings_(holdings),
+  ChangeFeed(const Replica& replica, const AgreedClock& clock, size_t bytes_max, NodeId self, OpId first_op)
+      : replica_(replica),
         clock_(clock),
         bytes_max_(bytes_max),
         ids_(self.value ^ first_op),
@@ -86,7 +86,7 @@ class ChangeFeed {
   void EndListsIf(auto ends);
   void Trim();
 
-  const Holdings& holdings_;
+  const Replica& replica_;
   const AgreedClock& clock_;
   size_t bytes_max_;
   SplitMix ids_;

@@ -67,7 +67,7 @@ size_t BytesOf(std::vector<Message> batch) {
 }
 
 void MeasureIdle(CalmCluster& cluster) {
-  const auto cut = [&] { return cluster.core(0).replica().cuts().all; };
+  const auto cut = [&] { return cluster.core(0).replica().cuts().gc_watermark; };
   Require(cluster.RunUntil([&] { return cut() != 0; }, Seconds(120)), "the stable cut does not rise");
   size_t messages = 0;
   size_t link_bytes = 0;

@@ -93,13 +93,13 @@ TEST(RegionLinkTest, HintsForTheWestLeaveRoomForThoseOfTheEast) {
   regions.CutLink();
   for (int i = 0; i < 100; ++i) cluster.Put(kE1, {.key = KeyOf(i)});
   uint64_t bytes = 0;
-  for (const auto& [node, count] : cluster.core(kE1).replica().hints()) bytes += count.bytes;
+  for (const auto& [node, count] : cluster.core(kE1).replica().hints().by_node()) bytes += count.bytes;
   EXPECT_GT(bytes, 1900U);
   EXPECT_LE(bytes, 2000U);
   cluster.Kill(kE2);
   cluster.Put(kE1, {.key = "cart"});
   cluster.Run(Millis(200));
-  EXPECT_TRUE(cluster.core(kE1).replica().hints().contains(cluster.node(kE2).id()));
+  EXPECT_TRUE(cluster.core(kE1).replica().hints().by_node().contains(cluster.node(kE2).id()));
 }
 
 TEST(RegionLinkTest, TheStableCutStaysYoungBesideHotKeysInTenKeyspaces) {

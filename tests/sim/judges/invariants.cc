@@ -133,7 +133,7 @@ void Invariants::RowDurable(const SimNode& node, const RowCommit& change) {
     if (MayDrop(node, row_key) || node.lane().node().steps().older_copy || replica.filling()) return;
   }
   if (change.cause == RowCause::kVetted) world_.Add(Count::kVetted);
-  const RecordBytes lasts = Collected(before, replica.cuts().all);
+  const RecordBytes lasts = Collected(before, replica.cuts().gc_watermark);
   if (lasts != before) world_.Add(Count::kCollected);
   // A node that fills takes the row of the full replicas in place of an old one.
   const bool fills = replica.holdings().filling(row_key) || change.cause == RowCause::kVetted;
@@ -178,7 +178,7 @@ void Invariants::Acknowledged(const Event& event, const WriteResult& result, uin
 void Invariants::Converged(const std::string& row_key, const std::vector<SimNode*>& replicas) {
   // What one has collected already the others are about to.
   uint64_t cut = 0;
-  for (SimNode* replica : replicas) cut = std::max(cut, replica->lane().node().replica().cuts().all);
+  for (SimNode* replica : replicas) cut = std::max(cut, replica->lane().node().replica().cuts().gc_watermark);
   const RecordBytes first = Collected(replicas.front()->Durable(row_key), cut);
   for (SimNode* replica : replicas) {
     const RecordBytes other = Collected(replica->Durable(row_key), cut);

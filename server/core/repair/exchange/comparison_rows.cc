@@ -94,7 +94,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
     return Close(turn, op);
   }
   request->covered_to = page.complete ? span.keys.end : page.rows.back().row_key + '\0';
-  request->rows = LastingRows(turn, parts_.replica.holdings(), std::move(page.rows));
+  request->rows = LastingRows(turn, parts_.replica, std::move(page.rows));
   // Rows that no layout gives this node any more say nothing of what they lack.
   request->cut = task_.give_only ? 0 : page.cut;
   peer::CompareRows asked = {.after = KeyBefore(span.keys.begin),
@@ -189,10 +189,10 @@ void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& o
   // row that a rebalance gives this node is good under this node's cut, as one of a stream is.
   const bool lacked = own.record == nullptr && Fetches() && !parts_.replica.filling() &&
                       parts_.replica.holdings().filling(row.row_key);
-  if (lacked) cut = std::max(cut, parts_.replica.holdings().CutToMeet(turn, row.row_key));
+  if (lacked) cut = std::max(cut, parts_.replica.row_cuts().ForIntake(turn, row.row_key));
   const absl::StatusOr<Intake> merged =
-      parts_.replica.holdings().Take(turn, row.row_key, own.record, {row.record, cut},
-                                     keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+      JudgeAndMerge(turn, parts_.replica.row_cuts(), row.row_key, own.record, {row.record, cut},
+                    keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   if (!merged.ok()) {
     result_.confirmed = false;
     return;

@@ -17,7 +17,7 @@ bool DamagedSources::CanDoWithout(const RepairTask& task, std::vector<KeySpan> u
 }
 
 // A refill asks for rebuilds only when it has nothing else left to do.
-void DamagedSources::FillPastDamage(const Holdings& holdings, const std::set<RepairTask::Key>& shared,
+void DamagedSources::FillPastDamage(const Replica& replica, const std::set<RepairTask::Key>& shared,
                                     std::set<RepairTask::Key>& filled) {
   std::set<NodeId> awaited;
   bool goes_on = false;
@@ -26,7 +26,7 @@ void DamagedSources::FillPastDamage(const Holdings& holdings, const std::set<Rep
     if (!std::ranges::binary_search(unread_.Damaged(key.range), key.peer)) {
       // Two nodes that refill refuse each other's old rows, so they may differ until the damaged one has
       // rebuilt.
-      const bool refills_too = holdings.cuts().forgotten > 0 && holdings.CutOfPeer(key.peer) == 0;
+      const bool refills_too = replica.cuts().forgotten > 0 && replica.watermarks().CutOfPeer(key.peer) == 0;
       goes_on = goes_on || !refills_too;
     } else if (unread_.Covered(key.range)) {
       filled.insert(key);

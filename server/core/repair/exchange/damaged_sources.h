@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/core/repair/exchange/task.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/replica.h"
 
 namespace gyre {
 
@@ -21,7 +21,7 @@ class DamagedSources {
   bool CanDoWithout(const RepairTask& task, std::vector<KeySpan> unread);
   // After a round of a refill: adds to `filled` those of `shared` whose unreadable rows came from other
   // peers.
-  void FillPastDamage(const Holdings& holdings, const std::set<RepairTask::Key>& shared,
+  void FillPastDamage(const Replica& replica, const std::set<RepairTask::Key>& shared,
                       std::set<RepairTask::Key>& filled);
   void RefillEnded() { unread_ = {}; }
   void PeerLost(NodeId node);

@@ -114,9 +114,9 @@ class Exchange {
   ExchangeCounters counters_;
   RowPartner partner_;
   DamagedSources damaged_;
-  RefillProgress refill_{replica_.holdings(), damaged_};
+  RefillProgress refill_{replica_, damaged_};
   RepairRounds rounds_{refill_};
-  RepairResponder responder_{replica_.holdings(), partner_, counters_};
+  RepairResponder responder_{replica_, partner_, counters_};
   OperatorRequests operators_;
   std::deque<RepairTask> demanded_;
   std::vector<Outcome> outcomes_;

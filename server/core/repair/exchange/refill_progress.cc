@@ -38,9 +38,9 @@ void RefillProgress::RoundEnded(const Turn& turn, const std::set<RepairTask::Key
                      turn.view()->layout.members.size() == 1;
   const bool early = shared.empty() && !alone && turn.now.steady - *first_round_ended_at_ < kLayoutArrives;
   // A member without copies compares nothing. But once it is full, others rely on what it says of the cut.
-  if (shared.empty() && turn.spans_regions() && turn.layouts.HasMember(turn.self) && !holdings_.cuts().known)
+  if (shared.empty() && turn.spans_regions() && turn.layouts.HasMember(turn.self) && !replica_.cuts().known)
     return;
-  if (!joins) damaged_.FillPastDamage(holdings_, shared, filled_);
+  if (!joins) damaged_.FillPastDamage(replica_, shared, filled_);
   complete_ = !joins && !early && std::ranges::includes(filled_, shared);
   if (complete_) {
     damaged_.RefillEnded();
@@ -62,7 +62,7 @@ bool RefillProgress::IsFullInGroup(const Turn& turn, const KeyspaceSpec& keyspac
 
 // No range is full during a rebalance, or before a member has reported that might know a later layout.
 KeySpans RefillProgress::FullRanges(const Turn& turn, ReplicaRangesCache& ranges) const {
-  if (turn.layouts.moving() || !holdings_.cuts().known) return {};
+  if (turn.layouts.moving() || !replica_.cuts().known) return {};
   std::vector<KeySpan> spans;
   for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) {
     for (const ReplicaRange& range : ranges.OwnOf(turn.view(), keyspace, turn.self)) {

@@ -21,8 +21,7 @@ namespace gyre {
 class RefillProgress {
  public:
   // The arguments must outlive this.
-  RefillProgress(const Holdings& holdings, DamagedSources& damaged)
-      : holdings_(holdings), damaged_(damaged) {}
+  RefillProgress(const Replica& replica, DamagedSources& damaged) : replica_(replica), damaged_(damaged) {}
 
   // `shared`: all that the round compares.
   void RoundBegun(const std::set<RepairTask::Key>& shared);
@@ -38,7 +37,7 @@ class RefillProgress {
   bool HasFilled(const RepairTask::Key& key) const { return filled_.contains(key); }
 
   // Whether the store needs no further comparison to be full.
-  bool complete() const { return complete_ || !holdings_.filling(); }
+  bool complete() const { return complete_ || !replica_.filling(); }
   // Once after each round of a refill: the ranges in which this node may answer reads.
   std::optional<KeySpans> TakeFullRanges() { return std::exchange(full_ranges_, std::nullopt); }
 
@@ -48,7 +47,7 @@ class RefillProgress {
   KeySpans FullRanges(const Turn& turn, ReplicaRangesCache& ranges) const;
   bool IsFullInGroup(const Turn& turn, const KeyspaceSpec& keyspace, const ReplicaRange& range) const;
 
-  const Holdings& holdings_;
+  const Replica& replica_;
   DamagedSources& damaged_;
   std::set<RepairTask::Key> filled_;          // Found equal since the refill began, or wholly exchanged.
   std::set<RepairTask::Key> filled_by_full_;  // Of those: by these layouts, with a peer that did not refill.

@@ -5,8 +5,9 @@
 
 namespace gyre {
 
-std::vector<Row> LastingRows(const Turn& turn, const Holdings& holdings, std::vector<Row> rows) {
-  for (Row& row : rows) row.record = Collected(row.record, holdings.collect_cut(turn, row.row_key));
+std::vector<Row> LastingRows(const Turn& turn, const Replica& replica, std::vector<Row> rows) {
+  for (Row& row : rows)
+    row.record = Collected(row.record, replica.row_cuts().ForCollection(turn, row.row_key));
   std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
   return rows;
 }
@@ -15,7 +16,7 @@ void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool st
   if (!read.request.asked) return;
   const std::vector<RowHash>& theirs = *read.request.asked;
   peer::CompareSumsReply reply = {
-      .filling = holdings_.filling() && !holdings_.awaits_handover(),
+      .filling = replica_.filling() && !replica_.holdings().awaits_handover(),
       .streamed_to = streamed_to,
       .backlogged = turn.links.IsBacklogged(turn.now.steady, read.request.asked_by)};
   for (size_t i = 0; i < read.sums.size(); ++i) {
@@ -35,7 +36,7 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   if (busy || (!asked.quick && partner_.Excludes(turn, from))) reply.code = absl::StatusCode::kAborted;
   if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
   if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';
-  page.rows = LastingRows(turn, holdings_, std::move(page.rows));
+  page.rows = LastingRows(turn, replica_, std::move(page.rows));
   size_t offered_bytes = 0;
   const auto offer = [&](const Row& row) {
     offered_bytes += row.row_key.size() + row.record->size();
@@ -68,7 +69,7 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   // A and B both refill, and B refuses A's old rows until A has compared with the full replica C. B asks
   // again without a pause. As A's partner, it would keep A from that very comparison.
   const bool both_refill =
-      holdings_.filling() && holdings_.cuts().highest > 0 && holdings_.CutOfPeer(from) == 0;
+      replica_.filling() && replica_.cuts().highest > 0 && replica_.watermarks().CutOfPeer(from) == 0;
   if (asked.quick || both_refill) return turn.Send(from, op, std::move(reply));
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
   if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());

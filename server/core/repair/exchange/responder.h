@@ -5,19 +5,19 @@
 
 #include "server/core/repair/exchange/row_partner.h"
 #include "server/core/repair/exchange/task.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/replica.h"
 
 namespace gyre {
 
 // `rows` without the tombstones and expired values that the stable cut allows to erase. Replicas erase those
 // at different moments, so a comparison treats them as absent.
-std::vector<Row> LastingRows(const Turn& turn, const Holdings& holdings, std::vector<Row> rows);
+std::vector<Row> LastingRows(const Turn& turn, const Replica& replica, std::vector<Row> rows);
 
 class RepairResponder {
  public:
   // The arguments must outlive this.
-  RepairResponder(const Holdings& holdings, RowPartner& partner, ExchangeCounters& counters)
-      : holdings_(holdings), partner_(partner), counters_(counters) {}
+  RepairResponder(const Replica& replica, RowPartner& partner, ExchangeCounters& counters)
+      : replica_(replica), partner_(partner), counters_(counters) {}
 
   // `read` holds the peer's request, and this node's own hashes or rows.
   void AnswerSums(const Turn& turn, const SumsRead& read, bool streamed_to) const;
@@ -25,7 +25,7 @@ class RepairResponder {
   void AnswerRows(const Turn& turn, PageRead read, bool busy);
 
  private:
-  const Holdings& holdings_;
+  const Replica& replica_;
   RowPartner& partner_;
   ExchangeCounters& counters_;
 };

@@ -14,7 +14,7 @@ struct HandoffTest : NodeTest {
     const auto found = hints.find(node);
     return found == hints.end() ? 0 : found->second.hints;
   }
-  const std::map<NodeId, HintCount>& node_hints() const { return node->replica().hints(); }
+  const std::map<NodeId, HintCount>& node_hints() const { return node->replica().hints().by_node(); }
 
   // A put that B confirms; C is left to the test.
   OpId PutOnAAndB() {
@@ -127,7 +127,7 @@ TEST_F(HandoffTest, AHintIsDeliveredAndErasedWhenTheTargetIsUp) {
   Commit();
   EXPECT_EQ(HintFor(kC), nullptr);
   EXPECT_TRUE(node_hints().empty());
-  EXPECT_EQ(node->replica().hints_delivered().at(kC), 1u);
+  EXPECT_EQ(node->replica().hints().delivered().at(kC), 1u);
 }
 
 TEST_F(HandoffTest, AHintWhoseRowChangedSinceItWasSentStays) {
@@ -213,7 +213,7 @@ TEST_F(HandoffTest, OverTheLimitNewHintsAreRefusedAndCounted) {
   Answer(kB, 5,
          peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 7)), .hint_for = kC});
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(node->replica().hints_refused(), 1u);
+  EXPECT_EQ(node->replica().hints().refused(), 1u);
   EXPECT_TRUE(node_hints().empty());
 }
 
@@ -223,7 +223,7 @@ TEST_F(HandoffTest, NearTheReserveOfTheDiskHintsAreRefusedAndWritesGoOn) {
   PutOnAAndB();
   Commit();
   EXPECT_EQ(Held(kC), 0u);
-  EXPECT_EQ(node->replica().hints_refused(), 1u);
+  EXPECT_EQ(node->replica().hints().refused(), 1u);
   Step(StoreHealth{});
   PutOnAAndB();
   Commit();

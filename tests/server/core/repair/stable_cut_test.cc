@@ -35,7 +35,7 @@ struct StableCutTest : NodeTest {
     Restart(std::nullopt);
     BothSay({.ready = cut, .confirmed = cut, .exchanged = cut, .cut = cut, .gc_watermark = cut});
     Run(Seconds(2));
-    ASSERT_EQ(Held().all, cut);
+    ASSERT_EQ(Held().gc_watermark, cut);
   }
   RecordBytes Tombstone(NodeId by, uint64_t counter) {
     Record record;
@@ -208,7 +208,7 @@ TEST_F(StableCutTest, WhatAllHaveExchangedItHoldsOnceThatIsDurable) {
   Run(Seconds(2));
   ASSERT_EQ(Held().confirmed, kNow);
   EXPECT_EQ(Held().cut, 0u);  // this node has not compared since
-  EXPECT_EQ(Held().all, 0u);
+  EXPECT_EQ(Held().gc_watermark, 0u);
   EXPECT_EQ(cut_said.exchanged, 0u);
 }
 
@@ -269,7 +269,7 @@ TEST_F(StableCutTest, AFillingNodeHoldsNoneAndSaysSo) {
   Run(Seconds(2));
   EXPECT_TRUE(cut_said.incomplete);
   EXPECT_EQ(cut_said.cut, 0u);
-  EXPECT_EQ(node->replica().holdings().read_cut(""), 0u);
+  EXPECT_EQ(node->replica().row_cuts().ForRead(""), 0u);
   EXPECT_EQ(Held().full, kNow);
   // What was known to all others before is no news to it either.
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("old", kB, 900)), .cut = 0}),
@@ -287,7 +287,7 @@ TEST_F(StableCutTest, NewsThatWasOvertakenIsNone) {
 TEST_F(StableCutTest, NothingIsCollectedByACutFromTheFuture) {
   BothSay({.ready = kNow, .cut = CounterOfMillis(kWallMs * 2), .gc_watermark = CounterOfMillis(kWallMs * 2)});
   Run(Seconds(2));
-  EXPECT_EQ(Held().all, 0u);
+  EXPECT_EQ(Held().gc_watermark, 0u);
 }
 
 TEST_F(StableCutTest, ANodeWhoseClockWentBackMintsAboveWhatOthersHaveConfirmed) {

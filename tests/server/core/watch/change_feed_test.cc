@@ -84,7 +84,7 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
 }
 
 TEST_F(ChangeFeedTest, AValueThatARefillDropsIsListedAlsoAfterItsEnd) {
-  ChangeFeed feed(node->replica().holdings(), node->clock(), limits.watch_bytes, kA, kOp);
+  ChangeFeed feed(node->replica(), node->clock(), limits.watch_bytes, kA, kOp);
   TurnOfA of_a;
   feed.Ask(of_a.turn, {.id = 1}, {}, Seconds(2));
   Committed batch;

@@ -1,0 +1,37 @@
+// The cuts that depend on a row's other replicas.
+#include "server/core/replica/row_cuts.h"
+
+#include <utility>
+
+#include "server/core/layout/replica_set.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+
+uint64_t RowCuts::OfReplicas(const Turn& turn, std::string_view row_key) const {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
+  if (keyspace == nullptr) return 0;
+  uint64_t cut = state.filling() ? 0 : cuts().cut;
+  const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
+  for (const NodeId node : replicas.ids()) {
+    if (!turn.layouts.GaveUp(node)) cut = std::max(cut, watermarks.CutOfPeer(node).value_or(0));
+  }
+  return cut;
+}
+
+uint64_t RowCuts::ForIntake(const Turn& turn, std::string_view row_key) const {
+  // The cut of the lost store says nothing about the new one.
+  if (state.filling()) return std::max(cuts().full, OfReplicas(turn, row_key));
+  return std::max({cuts().cut, cuts().forgotten, state.filling(row_key) ? cuts().full : 0});
+}
+
+// Most records hold nothing to collect, and then the row's own cut need not be looked up.
+RecordBytes RowCuts::WithoutCollectible(const Turn& turn, std::string_view row_key,
+                                        RecordBytes record) const {
+  if (record == nullptr || CollectibleFrom(*record) > cuts().gc_watermark) return record;
+  return Collected(std::move(record), ForCollection(turn, row_key));
+}
+
+}  // namespace gyre

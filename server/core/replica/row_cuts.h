@@ -1,0 +1,60 @@
+// Which stable cut applies to a given row.
+//
+// A cut T on a record claims: "I have seen every write and delete of this key up to T, so what I lack below T
+// was deleted." A node can make that claim only where its store is complete. So the cut for a row depends on
+// the row's range, and on what is done with the row.
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+#include "server/core/message/turn.h"
+#include "server/core/replica/holdings.h"
+#include "server/core/replica/watermarks.h"
+
+namespace gyre {
+
+// A read-only view of a replica, valid as long as both references. Not thread-safe.
+struct RowCuts {
+  const Holdings& state;
+  const Watermarks& watermarks;
+
+  const Cuts& cuts() const { return watermarks.cuts(); }
+
+  // The cut that is sent with a row, or with the rows of a span. It is 0 where the store is incomplete.
+  uint64_t ForRead(std::string_view row_key) const { return state.filling(row_key) ? 0 : cuts().cut; }
+  uint64_t ForRead(std::string_view begin, std::string_view end) const {
+    return state.filling(begin, end) ? 0 : cuts().cut;
+  }
+  // A refilling node answers clients in its refilled ranges under the cut of its sources.
+  uint64_t ForRefilledRanges() const { return std::max(cuts().full, cuts().gc_watermark); }
+
+  // A value at or below this cut is *old*: if it is live, this node has it, or will get it from a complete
+  // replica.
+  uint64_t ForIntake(const Turn& turn, std::string_view row_key) const;
+
+  // The cut up to which the row's tombstones are erased. Usually that is the GC watermark.
+  //
+  // But suppose that B and C both run on older copies of their disks, B with the tombstone and C with `milk`.
+  // If B erased the tombstone by the watermark, it would then accept `milk` from C. So a node that lacks the
+  // watermark's cut erases only by a cut that some replica of the row holds now.
+  uint64_t ForCollection(const Turn& turn, std::string_view row_key) const {
+    return lacks_gc_watermark() ? std::min(cuts().gc_watermark, OfReplicas(turn, row_key))
+                                : cuts().gc_watermark;
+  }
+  // True while this node refills, and after a refill or a join until its cut has reached the GC watermark.
+  bool lacks_gc_watermark() const { return state.filling() || cuts().cut < cuts().gc_watermark; }
+  // `record` without the tombstones and expired values up to ForCollection. It may be nullptr.
+  RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
+
+  // The ranges in which no cut applies to arriving records, or nullptr if there are none any more.
+  const Orphans* orphans() const {
+    const Orphans& orphans = state.orphans();
+    return orphans.spans.empty() || cuts().forgotten > orphans.until_cut ? nullptr : &orphans;
+  }
+
+  // The highest cut among the row's replicas that are not refilling.
+  uint64_t OfReplicas(const Turn& turn, std::string_view row_key) const;
+};
+
+}  // namespace gyre

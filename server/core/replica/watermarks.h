@@ -1,0 +1,63 @@
+// What this node knows of the stable cut: its own watermarks, and the cut of each peer.
+//
+// The protocol that advances them is in repair/stable_cut.h. This class keeps its results where the replica
+// can consult them for each row (row_cuts.h). cuts.h defines each watermark.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "server/core/message/message.h"
+#include "server/core/replica/cuts.h"
+
+namespace gyre {
+
+// Invariants: those of Cuts. Not thread-safe.
+class Watermarks {
+ public:
+  // `stored` is what the last run left on disk. A store that is `refilling` may have lost a higher promise,
+  // and may hold deleted values of any age.
+  Watermarks(const CutMarks& stored, bool refilling);
+
+  const Cuts& cuts() const { return cuts_; }
+  // The cut that `node` last reported for its complete ranges: 0 while it refills, and nullopt before its
+  // first report.
+  std::optional<uint64_t> CutOfPeer(NodeId node) const;
+  // This node assigns only timestamps above this one, and none at all unless cuts().known.
+  uint64_t timestamp_floor() const { return std::max(cuts_.confirmed, cuts_.heard_of); }
+
+  // This node's own progress.
+  void OnConfirmationBegun(uint64_t timestamp) { RaiseFloor(timestamp); }
+  void OnConfirmed(uint64_t timestamp);
+  void OnCutDurable(uint64_t cut);
+  // `cut` is that of the refill's sources. It may be below the cut of the lost store.
+  void OnRefillComplete(uint64_t cut) { SetCut(cut); }
+  void OnVouched(uint64_t cut);
+
+  // What this node learns about the other members.
+  void OnPeerCut(NodeId node, uint64_t cut);
+  // A GC watermark above `present` comes from a wrong clock, so this node erases nothing by it.
+  void OnPeerWatermarks(const peer::CutReport& report, uint64_t present);
+  void OnAllMembersHold(uint64_t cut);
+  // A replica has answered a read under this cut.
+  void OnReadUnder(uint64_t cut) { RaiseHighest(cut); }
+  // In each range of this node, some complete replica holds `cut`.
+  void OnSourcesHold(uint64_t cut);
+
+  // A joining node does not know what the members have confirmed, until one of them has reported.
+  void OnJoinBegun() { cuts_.known = false; }
+  void OnFloorLearned() { cuts_.known = true; }
+
+ private:
+  void SetCut(uint64_t cut);
+  void RaiseForgotten(uint64_t cut);
+  void RaiseHighest(uint64_t cut) { cuts_.highest = std::max(cuts_.highest, cut); }
+  void RaiseFloor(uint64_t timestamp) { cuts_.heard_of = std::max(cuts_.heard_of, timestamp); }
+
+  Cuts cuts_;
+  std::map<NodeId, uint64_t> peer_cuts_;  // An entry outlasts the link to its peer.
+};
+
+}  // namespace gyre
