@@ -282,8 +282,12 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
 
 void Clients::Explain(History::Read read, const GroupCall& call) {
   const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
-  read.spoiled = cluster_.invariants().IsSpoiled(
-      MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name));
+  const std::string row_key =
+      MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name);
+  read.spoiled = cluster_.invariants().IsSpoiled(row_key);
+  for (const std::string& value : read.values) {
+    if (cluster_.ledger().HasLostEveryDelete(row_key, value)) read.may_return.push_back(value);
+  }
   read.leavers = LeaversOf(read.key, read.start);
   if (world_.regions()) {
     read.n = GroupOfCaller(keyspace, call.region).copies;

@@ -128,7 +128,7 @@ std::string History::Check(const Read& read) const {
         return what + "but who put " + other->value + " had seen " + value->value;
       }
     }
-    if (Resurrected(*value, read))
+    if (Resurrected(*value, read) && std::ranges::count(read.may_return, value->value) == 0)
       return what + "but " + value->value + " was superseded before by an acknowledged write";
   }
 

@@ -100,6 +100,10 @@ class History {
     ConflictRule rule = ConflictRule::kSiblings;
     bool converged = false;  // it asked all replicas, when they were equal: whatever survives is with them
     bool spoiled = false;    // nothing is promised but that the values were put
+    // Of `values`, those whose delete is lost without a trace. Event::survives cannot tell: once a tombstone
+    // is collected, a later write of the same actor covers the dots of earlier ones, but not what they
+    // replaced.
+    std::vector<std::string> may_return = {};
     // A member that leaves may be away with a write that it has confirmed. For each such member, this is when
     // it last had a record of the key in hand. It cannot have confirmed a write that began later.
     std::vector<Micros> leavers = {};

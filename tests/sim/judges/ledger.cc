@@ -76,6 +76,13 @@ std::optional<Micros> Ledger::LastHandled(NodeId node, const std::string& row_ke
   return entry->second.handled_at.at(node);
 }
 
+bool Ledger::HasLostEveryDelete(const std::string& row_key, const std::string& text) const {
+  const auto entry = entries_.find(row_key);
+  if (entry == entries_.end()) return false;
+  const auto value = entry->second.values.find(text);
+  return value != entry->second.values.end() && value->second.may_return == Excuse::kEveryDeleteLost;
+}
+
 void Ledger::Asked(const Call& call) {
   Entry* const entry = std::holds_alternative<GetCall>(call) ? nullptr : EntryOf(call);
   if (entry == nullptr) return;

@@ -40,6 +40,8 @@ class Ledger {
   // When the node last stored or sent a record of that row.
   std::optional<Micros> LastHandled(NodeId node, const std::string& row_key) const;
   std::vector<std::string> RowKeys() const;
+  // Whether the value was deleted, and no living disk has a trace of that delete any more.
+  bool HasLostEveryDelete(const std::string& row_key, const std::string& text) const;
 
   // What gets of all replicas are held to from now on.
   enum class Reads : uint8_t {
