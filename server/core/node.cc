@@ -32,7 +32,8 @@ void RenewLeaseEarly(const Turn& turn, Replica& replica) {
 Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
-      replica_(config.limits, headroom_, std::move(clock), config.cuts, config.filling),
+      replica_(config.limits, headroom_, std::move(clock), config.cuts,
+               {config.filling, config.cuts, std::move(config.orphans)}),
       clock_(config.limits.drift_ms),
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_.filter(), clock_.agreed(), restarts_,
@@ -54,9 +55,7 @@ Node::Node(Config config, ActorClock clock)
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
                 config.damage_accepted),
       parting_(exchange_.refill()),
-      feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {
-  replica_.holdings().SetOrphans(std::move(config.orphans));
-}
+      feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {}
 
 Turn Node::TurnAt(Now reading, Outbox& out) {
   const Now now = clock_.OnReading(reading);
@@ -131,7 +130,7 @@ void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Mic
 
 // What one job has found out, and another waits for.
 void Node::PassOnNews(const Turn& turn) {
-  NoticeFull(turn);
+  NoticeRefilled(turn);
   if (replica_.has_erased()) NoticeErased(turn);
   if (moved_.has_news() || refilled_.has_news() || exchange_.has_outcomes()) NoticeMoved(turn);
 }
@@ -205,16 +204,16 @@ LaneSteps Node::steps() const {
                     parting_.checked(),
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
-          .filling = replica_.filling(),
-          .unchecked = rollback_ == RollbackCheck::kWaiting || rolled_back(),
+          .filling = replica_.refilling(),
+          .unchecked = replica_.state().rollback_stops_clients(),
           .older_copy = rolled_back(),
-          .holds_data = holds_data_,
+          .holds_data = replica_.state().holds_data(),
           .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck(),
           .forgot = acceptor_.forgot()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
-  if (movement_.synced() && catch_up_.synced() && !replica_.filling() && !catch_up_.abstains()) return {};
+  if (movement_.synced() && catch_up_.synced() && !replica_.refilling() && !catch_up_.abstains()) return {};
   std::set<NodeId> nodes = exchange_.awaited_rebuilds();
   if (moved_.met_own_damage()) nodes.insert(config_.self);
   return {nodes.begin(), nodes.end()};
@@ -238,25 +237,20 @@ ActorState Node::CleanState() const {
   return clock.CleanState();
 }
 
-void Node::NoticeStrays() {
-  const bool member = layouts_.HasMember(config_.self);
-  const bool none_left = !layouts_.moving() && dropper_.done();
-  if (member && none_left) replica_.holdings().SetStrays(Strays::kSound);
-  if (member || dropper_.has_leftover() || !replica_.holds_no_hints()) {
-    holds_data_ = true;
-  } else if (none_left && !OwesOthers()) {
-    holds_data_ = false;
-  }
+void Node::NoticeCleanup(const Turn& turn) {
+  replica_.state().OnCleanupStatus(
+      turn, {.done = dropper_.done(),
+             .has_rows_or_hints = dropper_.has_leftover() || !replica_.holds_no_hints(),
+             .may_get_hints = !layouts_.HasMember(config_.self) && OwesOthers()});
 }
 
-void Node::NoticeFull(const Turn& turn) {
-  if (!replica_.filling()) return;
-  if (std::optional<KeySpans> full = exchange_.refill().TakeFullRanges())
-    replica_.holdings().SetFullRanges(*std::move(full));
-  if (!exchange_.refill().complete()) return;
-  if (layouts_.OthersHandOverAllTo(config_.self)) return replica_.holdings().AwaitHandover();
+void Node::NoticeRefilled(const Turn& turn) {
+  ReplicaState& state = replica_.state();
+  if (!state.refilling()) return;
+  if (std::optional<KeySpans> spans = exchange_.refill().TakeFullRanges())
+    state.OnRangesRefilled(*std::move(spans));
+  if (!exchange_.refill().complete() || !state.OnAllRangesCompared(turn)) return;
   turn.out.filled = true;
-  replica_.holdings().Filled();
   acceptor_.Filled(turn);
   heartbeats_.OnRefillComplete(turn);
 }
@@ -310,15 +304,15 @@ void Node::Tick(Now now, Outbox& out) {
     exchange_.EndWaits(turn);
     return handoff_.AnswerWaiting(turn);
   }
-  if (rollback_ == RollbackCheck::kWaiting && turn.now.steady >= check_until_)
-    rollback_ = RollbackCheck::kTimedOut;
-  handoff_.SetPaused(awaits_first_cut() || (replica_.filling() && !replica_.cuts().known));
+  replica_.state().OnTick(turn.now.steady);
+  handoff_.SetPaused(replica_.state().awaits_first_heartbeat() ||
+                     (replica_.refilling() && !replica_.cuts().known));
   stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
   ForEachJob(*this, [&](auto& job) {
     job.Tick(turn);
     PassOnNews(turn);
   });
-  if (layouts_.view != nullptr) NoticeStrays();
+  if (layouts_.view != nullptr) NoticeCleanup(turn);
   coordinator_.SetClockIsOff(clock_.is_off());
   GivePages(turn);
 }
@@ -420,17 +414,14 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   const Layout* const before = layouts_.moving() && !layout.abort ? &layouts_.other->layout : nullptr;
   const bool has_peers =
       layouts_.HasMember(config_.self) && std::ranges::any_of(ParticipantsOf(layout, before), is_other);
-  if (first && config_.restarted && !replica_.filling()) {
-    rollback_ = RollbackCheck::kWaiting;
-    check_until_ = now.steady + kUncheckedMax;
-  }
-  if (!has_peers && awaits_first_cut()) rollback_ = RollbackCheck::kPassed;
+  if (first) replica_.state().OnFirstLayout(turn, config_.restarted);
+  if (!has_peers) replica_.state().OnNoPeers();
   if (others) adopted_before_ = coordinator_.next_op();
   if (first && config_.restarted && has_peers) restarts_.Started(turn);
   if (first) replica_.Begin(turn);
   if (first) exchange_.Wake(turn);
   if (others) {
-    replica_.holdings().LayoutsChanged();
+    replica_.state().OnReplicasChanged();
     exchange_.LayoutsChanged(turn);
     dropper_.LayoutsChanged(turn);
     heartbeats_.OnReplicasChanged(turn);

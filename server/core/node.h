@@ -84,9 +84,7 @@ class Node {
   const Layouts& layouts() const { return layouts_; }
   // False after a start, until the node knows that it belongs to the cluster and that its store is no older
   // copy, or nobody could be asked.
-  bool confirmed() const {
-    return layouts_.confirmed && rollback_ != RollbackCheck::kWaiting && !rolled_back();
-  }
+  bool confirmed() const { return layouts_.confirmed && !replica_.state().rollback_stops_clients(); }
   // What this node has done about its layouts.
   LaneSteps steps() const;
   // Sorted. This node cannot end its refill, or its part of a rebalance, until these nodes have rebuilt their
@@ -95,17 +93,8 @@ class Node {
 
  private:
   static constexpr size_t kAheadMax = 1024;
-  static constexpr Micros kUncheckedMax = Seconds(5);  // a node that hears nobody serves clients after this
 
-  // A node that restarts may run on an older copy of its disk. The first stable cut of a member shows that.
-  enum class RollbackCheck : uint8_t {
-    kWaiting,   // Clients wait, until `check_until_`.
-    kTimedOut,  // Clients are served, but hints and the requests of peers still wait.
-    kPassed,
-    kRolledBack,  // The node does nothing more with this store.
-  };
-  bool awaits_first_cut() const { return rollback_ < RollbackCheck::kPassed; }
-  bool rolled_back() const { return rollback_ == RollbackCheck::kRolledBack; }
+  bool rolled_back() const { return replica_.state().rolled_back(); }
 
   // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
   static void ForEachJob(auto& node, auto visit) {
@@ -133,8 +122,8 @@ class Node {
   void Unreadable(const Turn& turn, Input parked, const absl::Status& status);
   void PassOnNews(const Turn& turn);
   void NoticeErased(const Turn& turn);
-  void NoticeFull(const Turn& turn);
-  void NoticeStrays();
+  void NoticeRefilled(const Turn& turn);
+  void NoticeCleanup(const Turn& turn);
   void NoticeMoved(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);
   void GivePages(const Turn& turn);
@@ -176,9 +165,6 @@ class Node {
   std::vector<FromPeer> ahead_;  // requests of peers whose layout is newer, until this node has it
   OpId adopted_before_ = 0;      // The first operation begun under the current placement.
   bool draining_ = false;
-  bool holds_data_ = config_.cuts.excused != 0;  // as in LaneSteps; a node that once joined has an excuse
-  RollbackCheck rollback_ = RollbackCheck::kPassed;
-  Micros check_until_;
 };
 
 }  // namespace gyre

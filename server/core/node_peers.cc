@@ -17,17 +17,11 @@ bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (rolled_back() || layouts_.GaveUp(input.from)) return false;
   const auto* const heartbeat = std::get_if<peer::Heartbeat>(&input.message.body);
   // The promise of a take-over may come from an older copy of the disk, which any peer's cut must still show.
-  if (heartbeat == nullptr) return !awaits_first_cut() && !layouts_.Abandons(input.from);
-  if (stable_cut_.ShowsOlderCopy(turn, heartbeat->cuts)) {
-    // The later layout may say that this node has left, and the cut went on without it.
-    if (input.layout.epoch > mark().epoch) return false;
-    if (!stable_cut_.joins()) {
-      rollback_ = RollbackCheck::kRolledBack;
-      return false;
-    }
-  }
-  rollback_ = RollbackCheck::kPassed;
-  return stable_cut_.Hears(input.layout.epoch);
+  if (heartbeat == nullptr)
+    return !replica_.state().awaits_first_heartbeat() && !layouts_.Abandons(input.from);
+  return replica_.state().CheckRollback(turn, input.layout.epoch,
+                                        stable_cut_.ShowsOlderCopy(heartbeat->cuts)) &&
+         stable_cut_.Hears(input.layout.epoch);
 }
 
 void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {

@@ -239,7 +239,7 @@ void Lane::Publish(Now now) {
   numbers_.awaited_rebuilds = node_.awaited_rebuilds();
   numbers_.watch = node_.feed().numbers();
   numbers_.consensus = node_.consensus();
-  numbers_.filling = node_.replica().filling();
+  numbers_.filling = node_.replica().refilling();
   numbers_.dropping = !node_.dropper().done();
   numbers_.rows_healed = node_.replica().rows_healed();
   numbers_.hints_refused = node_.replica().hints().refused();

@@ -63,7 +63,7 @@ TEST(CollectionRetries, AnOldTombstoneThatArrivesDuringARefillIsCollectedAfterwa
   ASSERT_EQ(c.RowsOnDisk(a), 0u);
   c.Start(b);
   ASSERT_TRUE(c.RunUntil([&] { return c.RowsOnDisk(a, Table::kCollect) == 1; }));
-  ASSERT_TRUE(c.core(a).replica().filling());
+  ASSERT_TRUE(c.core(a).replica().refilling());
 
   EXPECT_TRUE(c.RunUntilCollected());
   EXPECT_EQ(c.RowsOnDisk(a), 0u);

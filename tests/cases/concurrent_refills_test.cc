@@ -69,7 +69,7 @@ class ConcurrentRefills : public testing::Test {
           FromPeer{cluster.node(kNodeB).id(), cluster.core(kNodeB).mark(), {kRequest, all_rows}});
     }
     ASSERT_GT(rows_offered, 0U);
-    ASSERT_TRUE(cluster.core(kNodeB).replica().filling());
+    ASSERT_TRUE(cluster.core(kNodeB).replica().refilling());
     EXPECT_EQ(cluster.RowsOnDisk(kNodeA), 0U);
     ExpectRefillsEndWithoutDeletedValues(cluster);
   }
@@ -86,7 +86,7 @@ class ConcurrentRefills : public testing::Test {
       return true;
     });
     EXPECT_TRUE(cluster.RunUntil([&] { return asked_c; }));
-    EXPECT_TRUE(cluster.core(kNodeB).replica().filling());
+    EXPECT_TRUE(cluster.core(kNodeB).replica().refilling());
     ExpectRefillsEndWithoutDeletedValues(cluster);
     return rounds.size();
   }

@@ -300,7 +300,7 @@ struct BackFromAFile {
 TEST_F(CutTraces, Trace7_AFillingReplicaHoldsNoCut) {
   BackFromAFile world;
   ScriptedCluster& cluster = world.cluster;
-  ASSERT_TRUE(cluster.core(1).replica().filling());
+  ASSERT_TRUE(cluster.core(1).replica().refilling());
   EXPECT_EQ(cluster.core(1).replica().row_cuts().ForRead(""), 0u);
   cluster.Quiesce();
   ExpectGone(cluster);
@@ -319,7 +319,7 @@ TEST_F(CutTraces, Trace8_AFillingReplicaAnswersNoReads) {
     EXPECT_EQ(cluster.Ask(static_cast<size_t>(i) % 3, GetCall{.key = "k", .r = kAll}).status.code(),
               absl::StatusCode::kUnavailable);
   }
-  ASSERT_TRUE(cluster.core(1).replica().filling());
+  ASSERT_TRUE(cluster.core(1).replica().refilling());
   EXPECT_EQ(world.spread_to, std::set<size_t>{});
   cluster.SetFilter({});
   cluster.Quiesce();
@@ -342,7 +342,7 @@ void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
   }
   ASSERT_TRUE(cluster.RunUntil([&] {
     for (size_t node = 0; node < 3; ++node)
-      if (cluster.core(node).replica().filling()) return false;
+      if (cluster.core(node).replica().refilling()) return false;
     return true;
   }));
   for (size_t node = 0; node < 3; ++node) EXPECT_GE(cluster.core(node).replica().cuts().cut, put);

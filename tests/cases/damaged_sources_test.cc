@@ -49,7 +49,7 @@ TEST_F(DamagedSources, ARefillAsksForRebuildsWhereNobodyCanReadALeaf) {
   Rot(b, 1);
   LoseStore(c);
   cluster.Run(Seconds(20));
-  EXPECT_TRUE(cluster.core(c).replica().filling());
+  EXPECT_TRUE(cluster.core(c).replica().refilling());
   EXPECT_THAT(cluster.core(c).awaited_rebuilds(), testing::UnorderedElementsAre(Id(a), Id(b)));
 }
 
@@ -58,7 +58,7 @@ TEST_F(DamagedSources, AReplicaThatFillsDoesNotMakeUpForALeaf) {
   LoseStore(b);
   LoseStore(c);
   cluster.Run(Seconds(30));
-  EXPECT_TRUE(cluster.core(c).replica().filling());
+  EXPECT_TRUE(cluster.core(c).replica().refilling());
   EXPECT_THAT(cluster.core(c).awaited_rebuilds(), testing::ElementsAre(Id(a)));
 }
 

@@ -32,7 +32,7 @@ void ExpectPauseAfterSlowFailure(ScriptedCluster& cluster, Micros pause) {
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const asked = std::get_if<peer::CompareSums>(&message.body);
     if (from != node || asked == nullptr || asked->slices.empty()) return true;
-    if (cluster.core(node).replica().filling()) return true;
+    if (cluster.core(node).replica().refilling()) return true;
     const peer::Slice& range = asked->slices.front();
     if (!first) {
       first = {to, message.op, range};

@@ -49,7 +49,7 @@ TEST(LastMember, WaitsForACutBeforeItEndsItsRefill) {
   ASSERT_GT(cluster.core(0).exchange().counters().rounds, 0U);
   ASSERT_EQ(cluster.CutOfAll(0), 0U);
 
-  EXPECT_TRUE(cluster.core(0).replica().filling());
+  EXPECT_TRUE(cluster.core(0).replica().refilling());
   cluster.SetFilter(nullptr);
   cluster.node(0).Push(ControlMoves{.paused = false});
   EXPECT_TRUE(cluster.RunUntilMoved());

@@ -24,7 +24,7 @@ struct LeftoverRows : testing::Test {
     cluster.Kill(1);
     cluster.node(1).LoseDisk();
     cluster.Start(1);
-    EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.core(1).replica().filling(); }));
+    EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.core(1).replica().refilling(); }));
     EXPECT_EQ(cluster.RowsOnDisk(1), 0u);
   }
   int KeysAtTheEnd() {

@@ -17,9 +17,9 @@ TEST(GivenUpNode, HoldsBackNeitherTombstonesNorARefill) {
   c.node(1).LoseDisk();
   c.Start(1);
   c.Run(Seconds(30));
-  ASSERT_TRUE(c.core(1).replica().filling());
+  ASSERT_TRUE(c.core(1).replica().refilling());
   c.GiveUp(2);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().refilling(); }));
   EXPECT_EQ(c.Values(1, "kept", {}), Texts{"v"});
   c.Delete(0, {.key = "gone"});
   c.Run(Seconds(1));

@@ -365,11 +365,11 @@ TEST(CasesE, ANewcomerAnswersNobodyForWhatItHasNotFetched) {
     return true;
   });
   m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3}));
-  ASSERT_TRUE(m.cluster.RunUntil([&] { return m.cluster.core(3).replica().holdings().gaining(); }));
+  ASSERT_TRUE(m.cluster.RunUntil([&] { return m.cluster.core(3).replica().state().has_incoming_ranges(); }));
   size_t asked = 0;
   for (int i = 0; i < m.keys; ++i) {
     const std::string row_key = m.cluster.RowKeyOf(KeyOf(i));
-    if (!m.cluster.core(3).replica().holdings().filling(row_key)) continue;
+    if (m.cluster.core(3).replica().state().IsComplete(row_key)) continue;
     m.cluster.node(3).Push(FromPeer{NodeId{1}, m.cluster.core(3).mark(), {1, peer::FetchRow{row_key}}});
     ++asked;
   }

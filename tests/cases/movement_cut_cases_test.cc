@@ -141,7 +141,7 @@ TEST(CasesE, AMemberWhoseStableCutIsAheadGetsByComparingWhatItsSourcePassedOver)
     m.cluster.node(3).Push(FromPeer{m.cluster.node(from).id(), m.cluster.core(3).mark(), skipped});
     return false;
   });
-  const auto gains = [&] { return m.cluster.core(3).replica().holdings().gaining(); };
+  const auto gains = [&] { return m.cluster.core(3).replica().state().has_incoming_ranges(); };
   ASSERT_TRUE(m.cluster.RunUntil(gains));
   ASSERT_TRUE(m.cluster.RunUntil(std::not_fn(gains)));
   EXPECT_EQ(m.cluster.RowsOnDisk(3), 200u);

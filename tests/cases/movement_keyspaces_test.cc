@@ -64,7 +64,7 @@ TEST_F(KeyspacesMove, ANodeThatHasAllItsRowsStaysSynced) {
   CreateOrders();
   cluster.Run(Seconds(1));
   EXPECT_TRUE(cluster.core(0).steps().synced);
-  EXPECT_FALSE(cluster.core(0).replica().holdings().gaining());
+  EXPECT_FALSE(cluster.core(0).replica().state().has_incoming_ranges());
 }
 
 TEST_F(KeyspacesMove, ANodeThatLosesItsStoreFetchesTheNewKeyspaceToo) {

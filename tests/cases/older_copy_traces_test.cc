@@ -66,7 +66,7 @@ TEST(SetBackDisk, RefillsWithoutAWaitForEachRangeThatDiffers) {
   const size_t rows = c.RowsOnDisk(2);
   StartToRefill(c, 2, copy);
   const Micros begun = c.now();
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
   EXPECT_LT((c.now() - begun).value, Seconds(4).value);
   EXPECT_EQ(c.RowsOnDisk(2), rows);
 }
@@ -160,7 +160,7 @@ TEST(SetBackDisk, BorrowsTheCutOfAReplicaThatGainsRanges) {
   c.node(1).LoseDisk();
   c.Start(1);
   c.Run(Seconds(5));
-  ASSERT_TRUE(c.core(0).replica().holdings().gaining());
+  ASSERT_TRUE(c.core(0).replica().state().has_incoming_ranges());
   c.Part({0});
   c.node(2).PutBack(copy);
   c.node(2).FillAnew();
@@ -186,8 +186,9 @@ TEST(SetBackDisk, KeepsItsTombstonesWhileNoReplicaIsFull) {
   c.Start(replicas[1]);
   c.Run(Seconds(15));
   c.Start(replicas[0]);
-  ASSERT_TRUE(c.RunUntil(
-      [&] { return !c.core(replicas[0]).replica().filling() && !c.core(replicas[1]).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] {
+    return !c.core(replicas[0]).replica().refilling() && !c.core(replicas[1]).replica().refilling();
+  }));
   EXPECT_TRUE(c.Get(0, {.keyspace = "pair", .key = "k", .r = kAll}).values.empty());
   EXPECT_TRUE(c.RunUntilCollected());
 }
@@ -201,7 +202,7 @@ TEST(SetBackDisk, ItsTombstonesDoNotHoldUpARebalance) {
   const sim::SimNode::Copy copy = c.node(holder).CopyDisk();
   ASSERT_TRUE(c.RunUntilCollected());
   StartToRefill(c, holder, copy);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(holder).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(holder).replica().refilling(); }));
   ASSERT_EQ(c.RowsOnDisk(holder), 1u);
   Layout next = c.view().layout;
   next.keyspaces.back().n = 2;
@@ -229,7 +230,7 @@ TEST(SetBackDisk, RefillsBesideReplicasThatGainRanges) {
   c.node(2).FillAnew();
   c.Start(2);
   ASSERT_TRUE(c.RunUntilMoved());
-  EXPECT_FALSE(c.core(2).replica().filling());
+  EXPECT_FALSE(c.core(2).replica().refilling());
   EXPECT_TRUE(c.RunUntilCollected());
   EXPECT_TRUE(c.ScanAll(0).empty());
 }
@@ -254,7 +255,7 @@ TEST(SetBackDisk, HandsNoDeletedValueToANodeThatJoins) {
   c.Start(1);
   c.BeginMove(c.WithMembers({0, 1, 3}));
   c.Run(Seconds(10));
-  ASSERT_TRUE(c.core(1).replica().filling());
+  ASSERT_TRUE(c.core(1).replica().refilling());
   EXPECT_EQ(c.RowsOnDisk(3), 0u);
   c.SetFilter(nullptr);
   ASSERT_TRUE(c.RunUntilMoved());
@@ -272,7 +273,7 @@ TEST(SetBackDisk, GivesUpAWriteThatTheClusterHasLost) {
     if (newer_sibling) c.Put(0, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
     c.Run(Seconds(60));
     StartToRefill(c, 2, copy);
-    ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+    ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
     c.Quiesce();
     EXPECT_EQ(c.Values(0, "cart"), newer_sibling ? Texts({"milk", "rice"}) : Texts({"milk"}));
   }
@@ -289,7 +290,7 @@ TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   const uint64_t write = c.OnDisk(2, "cart").versions.at(0).dot.counter;
   ASSERT_LT(c.CutOfAll(0), write);
   ASSERT_GT(c.core(0).replica().cuts().cut, write);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 0u) << node;
 }
 
@@ -299,7 +300,7 @@ TEST(SetBackDisk, BringsALostWriteBackWhileNoTombstoneWasEverCollected) {
   RaiseTheCutButNotThatOfAll(c);
   StartToRefill(c, 2, copy);
   ASSERT_EQ(c.CutOfAll(0), 0u);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 1u) << node;
 }
 
@@ -416,7 +417,7 @@ TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
   DeleteAndCollect(c, "k");
   c.node(1).LoseDisk();
   c.Start(1);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().refilling(); }));
   c.BeginMove(c.WithMembers({0, 1, 2, 3}));
   ASSERT_TRUE(c.RunUntil([&] { return !c.moving(); }));
   for (const size_t node : {1, 3}) {

@@ -17,7 +17,7 @@ struct Orphaned : testing::Test {
     cluster.node(0).FillAnew();
     cluster.Start(0);
     cluster.Run(Seconds(5));
-    EXPECT_EQ(cluster.core(0).replica().holdings().strays(), Strays::kSuspect);
+    EXPECT_EQ(cluster.core(0).replica().state().leftover(), gyre::LeftoverRows::kSuspect);
   }
   void Move(const std::vector<size_t>& members, bool takes_tokens = false) {
     Layout next = cluster.WithMembers(members);

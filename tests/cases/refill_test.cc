@@ -18,7 +18,7 @@ struct RefillTest : testing::Test {
     cluster.node(0).LoseDisk();
     cluster.Run(Millis(100));
   }
-  bool IsFull() const { return !cluster.core(0).replica().filling(); }
+  bool IsFull() const { return !cluster.core(0).replica().refilling(); }
   uint64_t Streamed() const { return cluster.core(0).refilled().keys_received(); }
   uint64_t Repaired() const {
     return cluster.core(1).exchange().counters().records_sent +

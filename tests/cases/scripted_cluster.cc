@@ -57,7 +57,7 @@ bool ScriptedCluster::Quiet() const {
     if (!each->alive()) return true;
     const Node& node = each->lane().node();
     return node.replica().hints().by_node().empty() && node.handoff().counted() &&
-           node.exchange().unequal() == 0 && !node.exchange().busy() && !node.replica().filling();
+           node.exchange().unequal() == 0 && !node.exchange().busy() && !node.replica().refilling();
   });
 }
 

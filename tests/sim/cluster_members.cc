@@ -151,7 +151,7 @@ bool Cluster::LosesNothing(const View& base, const MemberChanges& changes) {
   ClusterStatistics statistics;
   for (SimNode* node : Living()) {
     statistics[node->id()] = {.up = node->alive(),
-                              .filling = node->alive() && node->lane().node().replica().filling()};
+                              .filling = node->alive() && node->lane().node().replica().refilling()};
   }
   const absl::StatusOr<Plan> plan = MakePlan(base, changes, statistics);
   return plan.ok() && plan->loss.empty();
@@ -324,7 +324,7 @@ std::string Cluster::Unsettled() {
       return node->name() + " still holds what is not its own";
     if (layouts.HasMember(node->id()) && loses()) {
       if (control.membership().Abstains()) return node->name() + " has no vote about layouts";
-      if (node->lane().node().replica().filling()) return node->name() + " fills";
+      if (node->lane().node().replica().refilling()) return node->name() + " fills";
       if (!layouts.leaving.empty()) return node->name() + " waits for a node that has left";
     }
     if (layouts.HasMember(node->id()) && node->lane().node().catch_up().abstains())

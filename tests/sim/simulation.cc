@@ -46,7 +46,7 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
   for (SimNode* node : cluster.Living()) {
     if (!world.ok()) return;
     cluster.invariants().SumsAreRight(*node);
-    if (node->lane().node().replica().filling()) {
+    if (node->lane().node().replica().refilling()) {
       world.Violated(node->name() + " is still filling although all nodes are up");
     }
     if (!node->lane().node().replica().hints().by_node().empty()) {

@@ -17,7 +17,7 @@ size_t BytesOfPromise(const std::string& row_key) { return 64 + row_key.size(); 
 
 RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored)
     : replica_(replica), state_(std::move(stored)), floor_(state_.reach), reach_at_start_(state_.reach) {
-  if (replica.filling()) state_.forgot = true;
+  if (replica.refilling()) state_.forgot = true;
   durable_ = state_;
 }
 
@@ -27,14 +27,14 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
-  if (replica_.holdings().clears(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
+  if (!replica_.state().CanAcceptWrite(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
   if (asked.record == nullptr && !VotesOn(asked.row_key)) return peer::Vote::kAbstains;
   return absl::StatusCode::kOk;
 }
 
 bool RegisterAcceptor::VotesOn(std::string_view row_key) const {
   if (!replica_.cuts().known) return false;
-  if (replica_.filling() && !replica_.holdings().full_ranges().Contain(row_key)) return false;
+  if (replica_.state().AwaitsRefill(row_key)) return false;
   return (!forgot() && !durable_.forgot) || caught_up_.Contain(row_key);
 }
 
@@ -193,7 +193,7 @@ void RegisterAcceptor::CaughtUp(const Turn& turn, uint64_t floor) {
   floor_ = std::max(floor_, floor);
   state_.reach = std::max(state_.reach, floor);
   if (std::exchange(state_.forgot, false)) first_raised_to_ = 0;  // the members know of its lost store
-  if (replica_.filling()) {
+  if (replica_.refilling()) {
     durable_.forgot = false;  // there are no registers, and a start would ask again
   } else {
     Persist(turn);

@@ -32,7 +32,9 @@ class RegisterAcceptor {
   // What a ballot for the key has to exceed here, but for its row.
   uint64_t Bar(const std::string& row_key) const;
 
-  bool votes() const { return !forgot() && !durable_.forgot && !replica_.filling() && replica_.cuts().known; }
+  bool votes() const {
+    return !forgot() && !durable_.forgot && !replica_.refilling() && replica_.cuts().known;
+  }
   // That, or it has a vote in the range of this row.
   bool VotesOn(std::string_view row_key) const;
   // Whether a scan may count on this node: not for registers, while it has forgotten.

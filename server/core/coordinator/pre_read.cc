@@ -57,7 +57,7 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
   if (request.is_retry()) return kRetry;
   if (request.is_delete() && !context) return kDeleteWithoutContext;
   if (!request.is_delete() && request.put()->keep_expiry) return kKeepsExpiry;
-  if (env.replica.holdings().filling(request.row_key)) return kCopyIncomplete;
+  if (!env.replica.state().IsComplete(request.row_key)) return kCopyIncomplete;
   if (HasFutureContext(turn, env.limits, request, local)) return kFutureContext;
   if (context && context->own && !local.seen.Covers(context->own->dot)) return kMissedWritersLastPut;
   if (context && AddsToFullPartition(env, request, local)) return kFullPartition;

@@ -114,7 +114,8 @@ PutPageOp::PutPageOp(OpId id, OpEnv& env, const Origin& origin, PutPageCall&& ca
 
 absl::Status PutPageOp::CheckWritable(const Turn& turn) const {
   const Replica& replica = env().replica;
-  if (!replica.cuts().known || replica.holdings().filling(rows_.front().row_key, rows_.back().row_key + '\0'))
+  if (!replica.cuts().known ||
+      !replica.state().IsComplete(rows_.front().row_key, rows_.back().row_key + '\0'))
     return TakesNoPage("it is still fetching its rows");
   if (!replica.disk().room().ok()) return TakesNoPage("its disk refuses writes");
   if (mint_floor_ >= kCounterMax) return TakesNoPage("it has no timestamp left");

@@ -8,7 +8,7 @@
 namespace gyre {
 
 void HeartbeatJob::Tick(const Turn& turn) {
-  const bool incomplete = replica_.filling() || replica_.holdings().gaining();
+  const bool incomplete = !replica_.state().all_complete();
   const bool has_completed = std::exchange(was_incomplete_, incomplete) && !incomplete;
   if (turn.now.steady < sender_.next_round_at() && !has_completed) return;
   if (turn.view() == nullptr) return sender_.SkipRound(turn);

@@ -435,7 +435,7 @@ std::vector<std::string> ObstaclesTo(const View& base, const View& next, const N
             "take-over --keep" +
             Arguments(up)};
   }
-  // It awaits the rows of former members (Holdings::awaits_handover). A rebalance would end that wait.
+  // It awaits the rows of former members (kAwaitingHandover). A rebalance would end that wait.
   if (const NodeId only = layout.members.front().id; layout.members.size() == 1 && !layout.removed.empty() &&
                                                      IsUp(statistics, only) && statistics.at(only).filling) {
     return {

@@ -31,8 +31,8 @@ struct EraseRow {
   RowCause cause = RowCause::kCollected;  // one that erases; it also says which part gets the answer
   OpId op = 0;                            // the asker's
   std::string row_key;
-  uint64_t holdings = 0;  // Holdings::changes when it was asked for. After a further change it fails
-  CutRecord full = {};    // for kVetted: the merge of what all full replicas hold, under their lowest cut
+  uint64_t state_version = 0;  // ReplicaState::version when it was asked for. After a further change it fails
+  CutRecord full = {};  // for kVetted: the merge of what all full replicas hold, under their lowest cut
 };
 
 struct RowErased {

@@ -303,7 +303,7 @@ struct PageRequest {
   // How things stood when it was asked for, which is before its rows were read (Replica::ReadPage).
   LayoutMark layout = {};
   uint64_t cut = 0;
-  uint64_t holdings = 0;
+  uint64_t state_version = 0;
   bool expects_hints = false;
 
   bool for_a_client() const { return use == Use::kFetch && !page.move; }

@@ -84,14 +84,14 @@ std::optional<Micros> CatchUp::next_deadline() const {
 void CatchUp::Advance(const Turn& turn) {
   advance_at_ = turn.now.steady + kRetryAfter;
   if (stage_ == Stage::kWaiting) {  // the bulk of the rows comes faster that way
-    if (moving_ ? parts_.movement.synced() : !parts_.replica.filling() || GoesByRange(turn))
+    if (moving_ ? parts_.movement.synced() : !parts_.replica.refilling() || GoesByRange(turn))
       Ask(turn, Stage::kAsking);
     return;
   }
   const auto is_hopeless = [&](const Duty& duty) { return IsHopeless(turn, duty); };
   closed_ = closed_ && std::ranges::any_of(duties_, is_hopeless);  // A voter may have returned.
   if (!errands_.empty()) return;
-  by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.filling());
+  by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.refilling());
   if (by_range_) return AdvanceByRange(turn);
   closed_ = std::ranges::any_of(duties_, is_hopeless);
   if (!std::ranges::all_of(duties_, [&](const Duty& duty) { return IsMet(duty); })) {
@@ -126,7 +126,7 @@ void CatchUp::AdvanceByRange(const Turn& turn) {
 
 bool CatchUp::GoesByRange(const Turn& turn) const {
   if (WitnessesOf(turn) == Witnesses::kAllMembers) return false;
-  if (parts_.replica.filling() && parts_.replica.holdings().full_ranges().empty()) return false;
+  if (parts_.replica.refilling() && !parts_.replica.state().has_refilled_ranges()) return false;
   return std::ranges::any_of(turn.view()->layout.members, [&](const Member& member) {
     return IsWitness(turn, member.id) && (!turn.Up(member.id) || turn.IsFar(member.id));
   });
@@ -136,8 +136,7 @@ bool CatchUp::GoesByRange(const Turn& turn) const {
 bool CatchUp::CanGoAhead(const Turn& turn, const Duty& duty) {
   const auto has_answered = [&](NodeId node) { return peers_[node].answer || turn.layouts.GaveUp(node); };
   if (duty.votes || !std::ranges::all_of(duty.others, has_answered) || IsHopeless(turn, duty)) return false;
-  return !parts_.replica.filling() ||
-         parts_.replica.holdings().full_ranges().Contain(RowKeyFloor(duty.keyspace, duty.range.end.value));
+  return !parts_.replica.state().AwaitsRefill(RowKeyFloor(duty.keyspace, duty.range.end.value));
 }
 
 void CatchUp::RaiseFloor() {

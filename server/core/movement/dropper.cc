@@ -44,7 +44,6 @@ void Dropper::LayoutsChanged(const Turn& turn) {
   failed_ = false;
   errands_.clear();
   exchange_.Cancel(/*give_only=*/true);
-  replica_.holdings().SetDropping(false);
   done_ = turn.layouts.moving();
   if (done_) return;
   keyspaces_ = KeyspaceIdsOf(turn.view()->layout);
@@ -72,8 +71,8 @@ void Dropper::Tick(const Turn& turn) {
   }
   // A row that came behind the walk would stay unnoticed, and miss its deletes.
   const bool ranges_moved = turn.view()->layout.fence != 0 || turn.view()->ring.IndexOf(turn.self) < 0;
-  if (ranges_moved && !replica_.holdings().dropping()) {
-    replica_.holdings().SetDropping(true);
+  if (ranges_moved && !replica_.state().is_cleaning_up()) {
+    replica_.state().OnCleanupBegun();
     commits_before_ = replica_.commits_begun();
     // A member that had not retired the old placement yet may have created a keyspace, and written to it
     // here.
@@ -149,7 +148,7 @@ void Dropper::Offer(const Turn& turn) {
     if (ends) return SpanErased(turn);
     // What it minted of these rows it will not know any more.
     replica_.clock().Retire();
-    replica_.holdings().SetDropping(true);
+    replica_.state().OnCleanupBegun();
     leftover_->erasing = true;
     return;
   }
@@ -179,7 +178,7 @@ void Dropper::ErrandEnded(const Turn& turn, OpId id, bool ok) {
 void Dropper::PeerLost(NodeId node) {
   if (!leftover_ || leftover_->confirmed.erase(node) == 0) return;
   leftover_->to_ask.insert(node);
-  if (std::exchange(leftover_->erasing, false)) replica_.holdings().ProofLost();
+  if (std::exchange(leftover_->erasing, false)) replica_.state().OnHandoverRevoked();
   page_op_ = 0;
   erased_to_.clear();
 }
@@ -198,7 +197,7 @@ void Dropper::Erase(const Turn& turn, const peer::FetchPageReply& page) {
   const RowCause cause = clear_.empty() ? RowCause::kHandedOver : RowCause::kCleared;
   for (const Row& row : page.rows) {
     rows_.insert(next_op_);
-    replica_.Erase(turn, {cause, next_op_++, row.row_key, replica_.holdings().changes()});
+    replica_.Erase(turn, {cause, next_op_++, row.row_key, replica_.state().version()});
   }
   Later(turn, kPagesApart);
 }

@@ -3,8 +3,8 @@
 // Two occasions. When a layout retired, what this node holds beyond its share is first offered to all
 // replicas of it (a repair on demand, in which only what they lack travels), and erased when each of them
 // has confirmed that: so nothing is dropped that only this node has. And before a layout gives this node a
-// range, what it still has there is erased without that if it is suspect (Strays): it may be older than what
-// the stable cut let go, and would come back.
+// range, what it still has there is erased without that if it is suspect (LeftoverRows): it may be older than
+// what the stable cut let go, and would come back.
 //
 // A value driven by its node. One page is under way at a time: that is the budget.
 #pragma once

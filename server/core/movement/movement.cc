@@ -27,7 +27,7 @@ void Movement::LayoutsChanged(const Turn& turn) {
     tasks_.clear();
     StartOver();
     ready_ = synced_ = true;
-    replica_.holdings().SetGaining({}, true);
+    replica_.state().OnRangesComplete();
     return;
   }
   const bool carried_on = std::exchange(epoch_, view.layout.epoch) != view.layout.epoch;
@@ -83,7 +83,7 @@ void Movement::PlanTasks(const Turn& turn) {
 MoveProgress Movement::ProgressOfNewTasks(bool keyspaces_changed) const {
   const bool had_all =
       keyspaces_changed && state_.ready && std::ranges::all_of(state_.progress, &MoveProgress::done);
-  if (had_all && !replica_.filling()) return {.fetched = true, .done = true};
+  if (had_all && !replica_.refilling()) return {.fetched = true, .done = true};
   // A store that refills has to compare all its ranges, and has forgotten their places (FactsToFillAnew).
   return {.mixed = std::ranges::count(state_.progress, MoveProgress{.mixed = true}) > 0};
 }
@@ -122,9 +122,9 @@ void Movement::DoWithoutGivenUp(const Turn& turn) {
 // is suspect, and not only what lies in its new ranges: from then on it vouches for every row that it has.
 // In orphaned ranges even suspect rows stay, because nobody has better ones.
 void Movement::ClearStrays(const Turn& turn) {
-  const Strays strays = replica_.holdings().strays();
-  clearing_ = strays != Strays::kUnchecked;
-  if (strays != Strays::kSuspect) return;
+  const LeftoverRows strays = replica_.state().leftover();
+  clearing_ = strays != LeftoverRows::kUnchecked;
+  if (strays != LeftoverRows::kSuspect) return;
   std::vector<KeySpan> all;
   for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces)
     all.push_back(SpansOf(keyspace.id, kWholeRing).front());
@@ -139,7 +139,7 @@ void Movement::AdoptOrphans(const Turn& turn) {
   std::vector<KeySpan> spans = orphans_.all();
   if (earlier != nullptr)
     std::ranges::move(orphans_.CutOutOf(earlier->spans.all()), std::back_inserter(spans));
-  replica_.holdings().SetOrphans({KeySpans(std::move(spans)), *orphans_until_});
+  replica_.state().OnOrphansAdopted({KeySpans(std::move(spans)), *orphans_until_});
   Persist(turn);
 }
 
@@ -153,7 +153,9 @@ std::vector<KeySpan> Movement::SpansGained() const {
 
 // Where this node fills.
 void Movement::Gain() {
-  replica_.holdings().SetGaining(synced_ ? KeySpans() : KeySpans(SpansGained()), ready_);
+  if (synced_) return replica_.state().OnRangesComplete();
+  if (ready_) return replica_.state().OnRangesPending(KeySpans(SpansGained()));
+  replica_.state().OnRangesClearing(KeySpans(SpansGained()));
 }
 
 bool Movement::AllDone() const {
@@ -212,7 +214,7 @@ void Movement::Settle(const Turn& turn) {
   const bool prepares = !ready_ && !ready_on_its_way_;
   if (prepares && !clearing_) ClearStrays(turn);
   if (prepares && clearing_ && dropper_.cleared()) {
-    if (turn.layouts.Joins(turn.self)) replica_.holdings().SetStrays(Strays::kSound);
+    if (turn.layouts.Joins(turn.self)) replica_.state().OnLeftoverErased();
     state_.ready = ready_on_its_way_ = true;
     Persist(turn);
   }
@@ -239,7 +241,7 @@ void Movement::BeginRuns() {
 // A task that only compares spends its time waiting for other regions, so more of those run side by side. On
 // a store that refills they may fail again and again, and must leave room for its rounds.
 size_t Movement::RunsMax(const MoveTask& next) const {
-  if (!spans_regions_ || replica_.filling()) return Streams::kAtOnce;
+  if (!spans_regions_ || replica_.refilling()) return Streams::kAtOnce;
   const auto fetches = [&](const auto& each) { return !tasks_[each.first].progress.fetched; };
   const bool has_room =
       next.progress.fetched || std::cmp_less(std::ranges::count_if(runs_, fetches), Streams::kAtOnce);

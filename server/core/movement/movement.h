@@ -89,7 +89,7 @@ class Movement {
   void Compare(const Turn& turn, MoveTask& task, Run& run);
   bool ChooseSource(const Turn& turn, MoveTask& task, Run& run);
   static bool IsGiver(const Turn& turn, const MoveTask& task, const Run& run);
-  bool HasOwnRows(const MoveTask& task) const { return task.stays && !replica_.filling(); }
+  bool HasOwnRows(const MoveTask& task) const { return task.stays && !replica_.refilling(); }
   std::vector<NodeId> ToCompare(const Turn& turn, const MoveTask& task, const Run& run) const;
   void StartOver();
   void EndRuns(const Turn& turn);

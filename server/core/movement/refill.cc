@@ -86,7 +86,7 @@ void Refill::Tick(const Turn& turn) {
 }
 
 void Refill::AdvanceAll(const Turn& turn) {
-  if (!replica_.filling()) {
+  if (!replica_.refilling()) {
     for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
     tasks_.clear();
     state_.reset();

@@ -59,8 +59,7 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
     if (!ParseCollectKey(row.row_key, row_key)) continue;
     const OpId collected = next_op_++;
     rows_[collected] = {std::string(row_key), row.row_key};
-    replica_.Erase(turn,
-                   {RowCause::kCollected, collected, std::string(row_key), replica_.holdings().changes()});
+    replica_.Erase(turn, {RowCause::kCollected, collected, std::string(row_key), replica_.state().version()});
   }
   if (target_ == 0) return;  // it starts over
   // Erasing takes space until a compaction has run, so it must not outrun those on a full disk.

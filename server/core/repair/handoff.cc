@@ -187,7 +187,7 @@ void Handoff::EraseIfUnchanged(const Turn& turn, const Delivery& delivery, const
     if (SeenCounter(*hint, actor) > 0) replica_.clock().Retire();
   }
   replica_.Erase(turn, {RowCause::kDelivered, 0, MakeHintKey(delivery.target.value, delivery.row_key),
-                        replica_.holdings().changes()});
+                        replica_.state().version()});
 }
 
 void Handoff::EndDelivery(OpId op) {

@@ -56,7 +56,7 @@ absl::StatusOr<CutRecord> WithLocalRow(const Turn& turn, const Replica& replica,
   // Only a complete replica receives all deletes of the key, so only its row is sent with a stable cut. Any
   // other row may be refused as too old, and the hint's values must not be refused with it.
   const bool is_replica = ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), token).SlotOf(turn.self) >= 0;
-  if (!is_replica || replica.holdings().filling(loaded.row_key)) return CutRecord{data ? data : loaded.row};
+  if (!is_replica || !replica.state().IsComplete(loaded.row_key)) return CutRecord{data ? data : loaded.row};
   // Nor may the cut vouch for an old value that only the hint has.
   const uint64_t cut = replica.cuts().cut;
   if (LacksOldValue(loaded.row, data, cut)) return CutRecord{data};
@@ -79,7 +79,7 @@ HintPlan PlanHint(const Turn& turn, const Replica& replica, const LoadedHint& lo
     return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= replica.cuts().gc_watermark;
   };
   const RecordBytes data = IsEmptyRecord(loaded.hint) || is_outdated(loaded.hint) ? nullptr : loaded.hint;
-  const bool has_row = loaded.row && !(replica.filling() && is_outdated(loaded.row));
+  const bool has_row = loaded.row && !(replica.refilling() && is_outdated(loaded.row));
 
   std::vector<NodeId> receivers = ReceiversOfHint(turn, *keyspace, token, loaded.target);
   const bool to_target = !receivers.empty() && receivers.front() == loaded.target;

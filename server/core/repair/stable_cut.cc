@@ -17,13 +17,6 @@ constexpr uint64_t kSlowClockMs = 10'000;
 constexpr uint64_t kSlowReadyMs = 2000;
 constexpr char kHoldsWrites[] = "it has yet to confirm that its earlier writes and hints are delivered";
 
-// It was a member before the movement, if there is one.
-bool IsOldMember(const Turn& turn) {
-  const Layouts& layouts = turn.layouts;
-  return (layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view)
-             ->ring.IndexOf(turn.self) >= 0;
-}
-
 // W1 and W2 join a region without copies, so neither fills. They hear each other before they hear the east,
 // and neither knows yet how far the cut has got.
 bool JoinsRegion(const Turn& turn, NodeId node) { return turn.spans_regions() && turn.layouts.Joins(node); }
@@ -36,16 +29,15 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, const Parts& part
       readiness_(marks.confirmed, parts.replica.clock().last_counter()),
       marks_(marks),
       sent_(marks) {
-  if (parts_.replica.filling()) marks_.vouched = sent_.vouched = 0;  // or its deleted rows would spread
-  if (marks_.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
+  if (parts_.replica.refilling()) marks_.vouched = sent_.vouched = 0;  // or its deleted rows would spread
 }
 
 void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due_soon) {
-  const bool filling = parts_.replica.filling() || parts_.replica.holdings().gaining();
+  const bool filling = parts_.replica.refilling() || parts_.replica.state().has_incoming_ranges();
   self_.incomplete = filling;
   self_.confirmed = marks_.confirmed;
   self_.cut = filling ? 0 : marks_.cut;
-  self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
+  self_.kept_cut = filling && !parts_.replica.refilling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
   self_.gc_watermark = parts_.replica.cuts().gc_watermark;
   if (parts_.handoff.counted() && parts_.replica.holds_no_data_hints())
@@ -68,7 +60,7 @@ void StableCut::Advance(const Turn& turn, bool heartbeat_due, bool heartbeat_due
   // One that is ahead of this node's clock is none (HearCuts).
   const uint64_t full = filling || marks_.cut >= sent_.excused ? 0 : CutOfSources(turn);
   const bool past = full <= CounterOfMillis(turn.now.wall_ms + drift_ms_);
-  const uint64_t reached = filling || stranger_ ? 0 : std::max(exchanged, past ? full : 0);
+  const uint64_t reached = filling || stranger() ? 0 : std::max(exchanged, past ? full : 0);
   if (reached > sent_.cut) {
     assert(!filling);  // a cut says that every row below it is here
     sent_.cut = reached;
@@ -100,8 +92,8 @@ void StableCut::Confirm(const Turn& turn) {
 
 // All that was sent before is in it: batches may fail, or be joined.
 void StableCut::Persist(const Turn& turn) {
-  Holdings& holdings = parts_.replica.holdings();
-  if (holdings.strays() == Strays::kSound) {
+  ReplicaState& state = parts_.replica.state();
+  if (state.leftover() == LeftoverRows::kTrusted) {
     sent_.vouched = std::max({sent_.vouched, sent_.cut, sent_.all, HighestOfThisLayout(turn)});
     parts_.replica.watermarks().OnVouched(sent_.vouched);
   }
@@ -131,16 +123,15 @@ void StableCut::Learn(const Turn& turn, const peer::CutReport* only) {
   } else {
     HearCuts(turn);
   }
-  if (IsOldMember(turn)) joins_ = false;
+  parts_.replica.state().OnHeartbeatAccepted(turn);
 }
 
 bool StableCut::IsExcused() const {
-  return joins_ || parts_.replica.filling() || parts_.replica.holdings().gaining();
+  return joins() || parts_.replica.refilling() || parts_.replica.state().has_incoming_ranges();
 }
 
-bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutReport& state) const {
-  return turn.layouts.HasMember(turn.self) && !parts_.replica.filling() &&
-         state.gc_watermark > std::max(sent_.cut, sent_.excused);
+bool StableCut::ShowsOlderCopy(const peer::CutReport& state) const {
+  return state.gc_watermark > std::max(sent_.cut, sent_.excused);
 }
 
 void StableCut::HearCuts(const Turn& turn) {
@@ -155,14 +146,15 @@ void StableCut::HearCutsOf(const Turn& turn, const peer::CutReport& state) {
 
 void StableCut::NoteCuts(const Turn& turn) {
   Replica& replica = parts_.replica;
-  if (replica.filling() || replica.holdings().gaining()) replica.watermarks().OnSourcesHold(CutOfFull(turn));
+  if (replica.refilling() || replica.state().has_incoming_ranges())
+    replica.watermarks().OnSourcesHold(CutOfFull(turn));
   // In the batch of the first rows that are collected by it, or before.
   const CutMarks before = sent_;
   sent_.all = replica.cuts().gc_watermark;
   if (IsExcused()) sent_.excused = std::max(sent_.excused, std::min(replica.cuts().heard_of, kCounterMax));
-  if (replica.holdings().strays() == Strays::kUnchecked) CheckStrays(turn);
+  if (replica.state().leftover() == LeftoverRows::kUnchecked) CheckStrays(turn);
   const bool vouches_for_more =
-      replica.holdings().strays() == Strays::kSound && sent_.vouched < std::max(sent_.cut, sent_.all);
+      replica.state().leftover() == LeftoverRows::kTrusted && sent_.vouched < std::max(sent_.cut, sent_.all);
   if (sent_ != before || vouches_for_more) Persist(turn);
 }
 
@@ -183,7 +175,7 @@ void StableCut::CheckStrays(const Turn& turn) {
   bool all_said = true;
   for (const auto& old : turn.layouts.other->layout.members) {
     const auto member = members_.find(old.id);
-    if (member == members_.end() || member->second.fence != fence_) {
+    if (member == members_.end() || member->second.fence != turn.view()->layout.fence) {
       all_said = all_said && turn.layouts.GaveUp(old.id);
     } else {
       told = told || !member->second.state.incomplete || member->second.state.kept_cut != 0;
@@ -191,26 +183,19 @@ void StableCut::CheckStrays(const Turn& turn) {
   }
   if (!told && !all_said) return;
   const bool stood_still = sent_.vouched >= parts_.replica.cuts().highest;
-  parts_.replica.holdings().SetStrays(stood_still ? Strays::kSound : Strays::kSuspect);
+  parts_.replica.state().OnLeftoverChecked(stood_still);
 }
 
 void StableCut::LayoutsChanged(const Turn& turn) {
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.watermarks().OnJoinBegun();
-  Holdings& holdings = parts_.replica.holdings();
+  ReplicaState& state = parts_.replica.state();
   // A newcomer whose join is aborted can hand over only what it has vouched for by then.
-  if (holdings.strays() == Strays::kSound && sent_.vouched < std::max(sent_.cut, sent_.all)) Persist(turn);
-  const bool another_move = std::exchange(fence_, turn.view()->layout.fence) != turn.view()->layout.fence;
-  if (turn.layouts.Joins(turn.self)) {
-    // Without an excuse on its disk it has never been a member, and has nothing to keep.
-    if (another_move) holdings.SetStrays(sent_.excused == 0 ? Strays::kSuspect : Strays::kUnchecked);
-  } else if (!IsOldMember(turn) || holdings.strays() == Strays::kUnchecked) {
-    holdings.SetStrays(Strays::kSuspect);
-  }
-  // A node that becomes a member without a movement has no time to hear the others before.
-  const bool was_stranger = std::exchange(stranger_, !turn.layouts.HasMember(turn.self));
-  joins_ = !IsOldMember(turn) || was_stranger;
+  if (state.leftover() == LeftoverRows::kTrusted && sent_.vouched < std::max(sent_.cut, sent_.all))
+    Persist(turn);
+  const bool was_stranger = stranger();
+  state.OnMembersChanged(turn, /*was_member=*/sent_.excused != 0);
   // What it heard as a stranger may be weeks old, and would excuse it from too little. So the others tell a
   // newcomer their cuts at once.
   if (was_stranger) members_.clear();
@@ -249,7 +234,7 @@ void StableCut::Filled(const Turn& turn) {
 // The sources may have left or be down by now, but each of them has held the cut of all. Without that cut
 // this node could neither heal a replica, nor show an older copy what was deleted.
 uint64_t StableCut::CutOfSources(const Turn& turn) {
-  return stranger_ ? 0 : std::max(CutOfFull(turn), parts_.replica.cuts().gc_watermark);
+  return stranger() ? 0 : std::max(CutOfFull(turn), parts_.replica.cuts().gc_watermark);
 }
 
 // What the replicas hold that do not fill, by the range for which that is least: one of which all replicas

@@ -75,11 +75,12 @@ class StableCut {
   void Learn(const Turn& turn, const peer::CutReport* only);
   // What a peer says shows that this node's store is an older copy, unless the node joins(). To be asked
   // before Receive.
-  bool ShowsOlderCopy(const Turn& turn, const peer::CutReport& state) const;
-  bool joins() const { return joins_; }
+  bool ShowsOlderCopy(const peer::CutReport& state) const;
+  bool joins() const { return parts_.replica.state().role() != MemberRole::kMember; }
+  bool stranger() const { return parts_.replica.state().role() == MemberRole::kNonMember; }
   // A node that joins has heard a member, and has on disk up to where it is excused.
   bool excuse_is_durable() const {
-    return !joins_ || (parts_.replica.cuts().known && marks_.excused == sent_.excused);
+    return !joins() || (parts_.replica.cuts().known && marks_.excused == sent_.excused);
   }
   // Whether a peer with a layout of that epoch refuses all nodes that are given up. Else it is not heard.
   bool Hears(uint64_t epoch) const { return epoch >= gave_up_at_; }
@@ -146,11 +147,8 @@ class StableCut {
   uint64_t candidate_ = 0;  // to be confirmed, once what was begun before `begun_before_` has ended
   OpId begun_before_ = 0;
   uint64_t first_candidate_ = 0;  // of this life; 0: none yet
-  bool joins_ = false;            // it is becoming a member, or is none
-  bool stranger_ = false;         // it is no member of an active layout
   size_t given_up_ = 0;           // nodes
   uint64_t gave_up_at_ = 0;       // the epoch at which this node learnt of the last of them
-  uint64_t fence_ = 0;            // of the newest layout
   bool hands_over_ = false;
   peer::CutReport self_;
   uint64_t broadcast_ms_ = 0;

@@ -37,7 +37,7 @@ void Vetter::Begin(const Turn& turn, std::string row_key) {
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
-  Case begun = {std::move(row_key), keyspace->conflict, replica_.holdings().changes(), turn.now.steady};
+  Case begun = {std::move(row_key), keyspace->conflict, replica_.state().version(), turn.now.steady};
   for (const NodeId node : replicas.ids()) {
     if (node == turn.self || turn.layouts.GaveUp(node)) continue;
     if (!turn.Up(node)) return;
@@ -75,7 +75,7 @@ bool Vetter::Decide(const Turn& turn, OpId op, const Case& vetted) {
         node, 0,
         peer::StoreRow{.row_key = vetted.row_key, .record = full.record, .cut = full.cut, .repair = true});
   }
-  replica_.Erase(turn, {RowCause::kVetted, op, vetted.row_key, vetted.holdings, std::move(full)});
+  replica_.Erase(turn, {RowCause::kVetted, op, vetted.row_key, vetted.state_version, std::move(full)});
   return true;
 }
 

@@ -35,7 +35,7 @@ class Vetter {
   struct Case {
     std::string row_key;
     ConflictRule rule = ConflictRule::kSiblings;
-    uint64_t holdings = 0;  // as in EraseRow
+    uint64_t state_version = 0;  // as in EraseRow
     Micros asked_at;
     std::vector<NodeId> awaited = {};
     std::map<NodeId, CutRecord> answers = {};  // of the full replicas

@@ -39,13 +39,13 @@ absl::StatusOr<Intake> JudgeAndMerge(const Turn& turn, const RowCuts& local, std
   if (IsOutdated(turn, local, row_key, own, theirs)) return Intake{Intake::kOutdated, own};
   absl::StatusOr<RecordBytes> merged = MergeBytes(own, theirs.record, rule);
   if (!merged.ok()) return merged.status();
-  if (own != nullptr && local.state.doubts(row_key)) {
+  if (own != nullptr && local.state.MayHoldDeletedValue(row_key)) {
     absl::StatusOr<RecordBytes> verified = VerifiedRow(own, theirs, rule);
     if (!verified.ok()) return verified.status();
     if (!HaveSameValues(*merged, *verified)) return Intake{Intake::kDisputed, own};
     return Intake{Intake::kTaken, *std::move(verified)};
   }
-  const bool healed = *merged != own && !local.state.filling(row_key) &&
+  const bool healed = *merged != own && local.state.IsComplete(row_key) &&
                       LacksOldValue(own, *merged, local.cuts().cut) && IsReplicaOf(turn, row_key);
   return Intake{healed ? Intake::kHealed : Intake::kTaken, *std::move(merged)};
 }

@@ -21,6 +21,11 @@ bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
   return a.op == b.op && comes_in_pages && a.asked_by == turn.self && b.asked_by == turn.self;
 }
 
+ReadPurpose PurposeOf(OpId op, const peer::FetchRow& fetch) {
+  if (fetch.hint_for) return ReadPurpose::kHint;
+  return KindOf(op) == OpKind::kCall ? ReadPurpose::kClient : ReadPurpose::kCopy;
+}
+
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
@@ -38,15 +43,15 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   if (keyspace == nullptr) return absl::StatusCode::kFailedPrecondition;
   // A row at a token that is not its key's could never be found again.
   if (parts.token != keyspace->partition.TokenOf(parts.key).value) return absl::StatusCode::kInvalidArgument;
-  if (!store.hint_for && holdings_.clears(store.row_key)) {
+  if (!store.hint_for && !state_.CanAcceptWrite(store.row_key)) {
     return absl::StatusCode::kUnavailable;
   }
-  if (!store.hint_for && holdings_.dropping() && !turn.layouts.moving() &&
+  if (!store.hint_for && state_.is_cleaning_up() && !turn.layouts.moving() &&
       ReplicaSet::Of(*turn.view(), *keyspace, Token{parts.token}).SlotOf(turn.self) < 0) {
     return absl::StatusCode::kFailedPrecondition;
   }
   // Nor does one that has left keep anything for others.
-  if (store.hint_for && holdings_.dropping() && from != turn.self && !turn.layouts.HasMember(turn.self)) {
+  if (store.hint_for && state_.is_cleaning_up() && from != turn.self && !turn.layouts.HasMember(turn.self)) {
     return absl::StatusCode::kFailedPrecondition;
   }
   // Who takes a hint with something that may be below the next cut could bring it back after that. (0: no
@@ -175,11 +180,8 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
              reply.code);
     turn.Send(input.from, input.message.op, std::move(reply));
   };
-  const bool in_full_range = filling() && !fetch.hint_for && KindOf(input.message.op) == OpKind::kCall &&
-                             holdings_.full_ranges().Contain(fetch.row_key);
-  if (!in_full_range && (filling() || (!fetch.hint_for && holdings_.filling(fetch.row_key)))) {
+  if (!state_.CanServeRead(fetch.row_key, PurposeOf(input.message.op, fetch)))
     return answer({.code = absl::StatusCode::kUnavailable});
-  }
   const std::string hint_key =
       fetch.hint_for ? MakeHintKey(fetch.hint_for.value, fetch.row_key) : std::string();
   const std::string& key = fetch.hint_for ? hint_key : fetch.row_key;
@@ -193,7 +195,7 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
   peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : row_cuts().ForRead(key)};
-  if (in_full_range) reply.cut = row_cuts().ForRefilledRanges();
+  if (refilling()) reply.cut = row_cuts().ForRefilledRanges();
   reply.expects_hints = expected_hints_.any(turn.now.steady);
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
   answer(std::move(reply));
@@ -221,8 +223,7 @@ void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchR
 
 void Replica::FetchPage(const Turn& turn, FromPeer input) const {
   auto& page = std::get<peer::FetchPage>(input.message.body);
-  const bool in_full_range = !page.move && holdings_.full_ranges().Cover(page.after, page.end);
-  if (!in_full_range && holdings_.filling(page.after, page.end)) {
+  if (!state_.CanServeSpan(page.after, page.end, page.move ? ReadPurpose::kCopy : ReadPurpose::kClient)) {
     return turn.Send(input.from, input.message.op,
                      peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
   }
@@ -238,8 +239,8 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
 void Replica::ReadPage(const Turn& turn, PageRequest request) const {
   request.layout = turn.layouts.mark();
   request.cut = row_cuts().ForRead(request.page.after, request.page.end);
-  if (filling() && request.for_a_client()) request.cut = row_cuts().ForRefilledRanges();
-  request.holdings = holdings_.changes();
+  if (refilling() && request.for_a_client()) request.cut = row_cuts().ForRefilledRanges();
+  request.state_version = state_.version();
   request.expects_hints = request.for_a_client() && expected_hints_.any(turn.now.steady);
   turn.out.page_reads.push_back(std::move(request));
 }

@@ -17,9 +17,9 @@
 #include "server/core/replica/disk_admission.h"
 #include "server/core/replica/expected_hints.h"
 #include "server/core/replica/hint_accounting.h"
-#include "server/core/replica/holdings.h"
 #include "server/core/replica/merge_policy.h"
 #include "server/core/replica/recent_writes.h"
+#include "server/core/replica/replica_state.h"
 #include "server/core/replica/row_cuts.h"
 #include "server/core/replica/row_table.h"
 #include "server/core/replica/span_probes.h"
@@ -30,15 +30,15 @@ namespace gyre {
 
 class Replica {
  public:
-  // `filling`: its store was lost, and with it what it had confirmed and promised.
+  // `stored` is what the last run left on disk.
   Replica(const NodeLimits& limits, Headroom& headroom, ActorClock clock, const CutMarks& stored,
-          bool filling)
+          ReplicaState state)
       : headroom_(headroom),
         drift_ms_(limits.drift_ms),
         slow_(limits.slow),
         hints_(limits.hint_bytes),
-        holdings_(filling),
-        watermarks_(stored, filling),
+        state_(std::move(state)),
+        watermarks_(stored, state_.refilling()),
         rows_(limits.row_cache_bytes),
         clock_(clock) {}
 
@@ -55,7 +55,7 @@ class Replica {
   // that came after it was read.
   void ReadPage(const Turn& turn, PageRequest request) const;
   // False when what this node is to hold has changed since: it may have erased rows that the cut covers.
-  bool IsCurrent(const PageRequest& request) const { return request.holdings == holdings_.changes(); }
+  bool IsCurrent(const PageRequest& request) const { return request.state_version == state_.version(); }
 
   // To be told of each part in a client's call that this node answers: `since`, as FromPeer::arrived.
   void NoteTime(const Turn& turn, RequestId request, SlowRow::Work work, std::string_view row_key,
@@ -63,8 +63,7 @@ class Replica {
     if (since.value == 0 || request.op == 0 || KindOf(request.op) != OpKind::kCall) return;
     // While this node receives a stream, its stores wait behind large batches. But the other replicas make
     // the quorum, so clients do not wait. A refusal is quick, and no sign that all is well.
-    if (!filling() && !holdings_.gaining() && code == absl::StatusCode::kOk)
-      headroom_.PartEnded(turn.now.steady - since);
+    if (state_.all_complete() && code == absl::StatusCode::kOk) headroom_.PartEnded(turn.now.steady - since);
     if (slow_.value == 0 || turn.now.steady - since < slow_) return;
     turn.out.slow.push_back(SlowRow{request, work, std::string(row_key), turn.now.steady - since, code});
   }
@@ -123,18 +122,18 @@ class Replica {
     return hints_.Admit(turn, hint_key, row.latest, after, disk_.refuses_hints());
   }
 
-  Holdings& holdings() { return holdings_; }
-  const Holdings& holdings() const { return holdings_; }
+  ReplicaState& state() { return state_; }
+  const ReplicaState& state() const { return state_; }
   Watermarks& watermarks() { return watermarks_; }
   const Watermarks& watermarks() const { return watermarks_; }
   DiskAdmission& disk() { return disk_; }
   const DiskAdmission& disk() const { return disk_; }
   HintAccounting& hints() { return hints_; }
   const HintAccounting& hints() const { return hints_; }
-  RowCuts row_cuts() const { return {holdings_, watermarks_}; }
+  RowCuts row_cuts() const { return {state_, watermarks_}; }
   // The two facts that nearly every part asks for.
   const Cuts& cuts() const { return watermarks_.cuts(); }
-  bool filling() const { return holdings_.filling(); }
+  bool refilling() const { return state_.refilling(); }
 
   // Nothing is held for others that only they and this node may have, nor about to be.
   bool holds_no_data_hints() const { return !hints_.has_data_hints() && !hints_on_their_way(); }
@@ -174,7 +173,7 @@ class Replica {
   uint64_t bytes_on_the_way_ = 0;  // of rows and hints that are becoming durable
   DiskAdmission disk_;
   HintAccounting hints_;
-  Holdings holdings_;
+  ReplicaState state_;
   Watermarks watermarks_;
   std::vector<RowErased> erased_;
   std::set<std::string> disputed_;

@@ -17,7 +17,7 @@ void Replica::Erase(const Turn& turn, EraseRow asked) {
     erased_.push_back({asked.cause, asked.op, outcome});
   };
   // The proof was about the ranges that this node held then. It may be a replica of the row by now.
-  if (asked.holdings != holdings_.changes()) return answer(RowErased::kFailed);
+  if (asked.state_version != state_.version()) return answer(RowErased::kFailed);
   RecordBytes remains = Remains(turn, asked, row->latest);
   if (remains == row->latest)
     return answer(row->commits_pending > 0 ? RowErased::kFailed : RowErased::kNothingToErase);
@@ -44,7 +44,7 @@ RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const Reco
       RowKeyParts parts;
       ParseRowKey(asked.row_key, parts);
       const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
-      if (keyspace == nullptr || !holdings_.doubts(asked.row_key)) return row;
+      if (keyspace == nullptr || !state_.MayHoldDeletedValue(asked.row_key)) return row;
       return row_cuts().WithoutCollectible(turn, asked.row_key,
                                            VerifiedRow(row, asked.full, keyspace->conflict).value_or(row));
     }

@@ -13,7 +13,7 @@ uint64_t RowCuts::OfReplicas(const Turn& turn, std::string_view row_key) const {
   ParseRowKey(row_key, parts);
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return 0;
-  uint64_t cut = state.filling() ? 0 : cuts().cut;
+  uint64_t cut = state.refilling() ? 0 : cuts().cut;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
   for (const NodeId node : replicas.ids()) {
     if (!turn.layouts.GaveUp(node)) cut = std::max(cut, watermarks.CutOfPeer(node).value_or(0));
@@ -23,8 +23,8 @@ uint64_t RowCuts::OfReplicas(const Turn& turn, std::string_view row_key) const {
 
 uint64_t RowCuts::ForIntake(const Turn& turn, std::string_view row_key) const {
   // The cut of the lost store says nothing about the new one.
-  if (state.filling()) return std::max(cuts().full, OfReplicas(turn, row_key));
-  return std::max({cuts().cut, cuts().forgotten, state.filling(row_key) ? cuts().full : 0});
+  if (state.refilling()) return std::max(cuts().full, OfReplicas(turn, row_key));
+  return std::max({cuts().cut, cuts().forgotten, state.IsComplete(row_key) ? 0 : cuts().full});
 }
 
 // Most records hold nothing to collect, and then the row's own cut need not be looked up.

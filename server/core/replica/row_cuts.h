@@ -9,22 +9,22 @@
 #include <string_view>
 
 #include "server/core/message/turn.h"
-#include "server/core/replica/holdings.h"
+#include "server/core/replica/replica_state.h"
 #include "server/core/replica/watermarks.h"
 
 namespace gyre {
 
 // A read-only view of a replica, valid as long as both references. Not thread-safe.
 struct RowCuts {
-  const Holdings& state;
+  const ReplicaState& state;
   const Watermarks& watermarks;
 
   const Cuts& cuts() const { return watermarks.cuts(); }
 
   // The cut that is sent with a row, or with the rows of a span. It is 0 where the store is incomplete.
-  uint64_t ForRead(std::string_view row_key) const { return state.filling(row_key) ? 0 : cuts().cut; }
+  uint64_t ForRead(std::string_view row_key) const { return state.IsComplete(row_key) ? cuts().cut : 0; }
   uint64_t ForRead(std::string_view begin, std::string_view end) const {
-    return state.filling(begin, end) ? 0 : cuts().cut;
+    return state.IsComplete(begin, end) ? cuts().cut : 0;
   }
   // A refilling node answers clients in its refilled ranges under the cut of its sources.
   uint64_t ForRefilledRanges() const { return std::max(cuts().full, cuts().gc_watermark); }
@@ -43,7 +43,7 @@ struct RowCuts {
                                 : cuts().gc_watermark;
   }
   // True while this node refills, and after a refill or a join until its cut has reached the GC watermark.
-  bool lacks_gc_watermark() const { return state.filling() || cuts().cut < cuts().gc_watermark; }
+  bool lacks_gc_watermark() const { return state.refilling() || cuts().cut < cuts().gc_watermark; }
   // `record` without the tombstones and expired values up to ForCollection. It may be nullptr.
   RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
 

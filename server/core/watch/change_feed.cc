@@ -160,7 +160,7 @@ bool ChangeFeed::IsNews(const RowCommit& row) const {
   if (row.cause == RowCause::kVetted) return true;
   if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
   if (NewestCounter(*row.after) > replica_.cuts().forgotten) return true;
-  return row.cause != RowCause::kStreamed && !replica_.holdings().filling(row.row_key);
+  return row.cause != RowCause::kStreamed && replica_.state().IsComplete(row.row_key);
 }
 
 void ChangeFeed::EndListsIf(auto ends) {

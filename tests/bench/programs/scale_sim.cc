@@ -126,8 +126,7 @@ bool ServesWithout(CalmCluster& cluster, NodeId absent) {
     const bool should = std::ranges::count(range.members, view.ring.IndexOf(absent)) == 0;
     for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
       const std::string row_key = RowKeyFloor(keyspace.id, range.end.value);
-      const bool serves =
-          !core.replica().filling() || core.replica().holdings().full_ranges().Contain(row_key);
+      const bool serves = !core.replica().state().AwaitsRefill(row_key);
       if (serves != should || (keyspace.linearizable() && core.acceptor().VotesOn(row_key) != should))
         return false;
     }

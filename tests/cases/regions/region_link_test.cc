@@ -142,7 +142,7 @@ TEST(RegionLinkTest, ANewDiskAnswersAndVotesWithoutWaitingForASlowWest) {
   cluster.Run(Millis(100));
   for (const char* const keyspace : {"default", "locks"})
     EXPECT_EQ(cluster.Get(kE1, {.keyspace = keyspace, .key = "cart"}).values.size(), 1U) << keyspace;
-  EXPECT_TRUE(cluster.core(kE2).replica().filling());
+  EXPECT_TRUE(cluster.core(kE2).replica().refilling());
 }
 
 }  // namespace

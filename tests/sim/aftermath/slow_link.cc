@@ -52,7 +52,7 @@ void PlaySlowLink(CalmCluster& cluster) {
           return cluster.node(slow).Durable(row_key) != nullptr;
         });
         for (size_t node = 0; node < cluster.size(); ++node) {
-          if (!cluster.core(node).replica().holds_no_hints() || cluster.core(node).replica().filling())
+          if (!cluster.core(node).replica().holds_no_hints() || cluster.core(node).replica().refilling())
             return false;
         }
         return missing.empty();

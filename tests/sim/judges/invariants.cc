@@ -114,10 +114,10 @@ void Invariants::CheckWatermarks(const SimNode& node) {
   if (const std::string_view order = replica.cuts().BrokenOrder(); !order.empty())
     Fail(node, "its watermarks break the order " + std::string(order));
   const Watermarks before =
-      std::exchange(watermarks_[node.id()], {node.life(), replica.filling(), replica.cuts()});
+      std::exchange(watermarks_[node.id()], {node.life(), replica.refilling(), replica.cuts()});
   if (before.life != node.life()) return;
   const std::string_view fallen =
-      replica.cuts().FallenSince(before.cuts, before.filling && !replica.filling());
+      replica.cuts().FallenSince(before.cuts, before.filling && !replica.refilling());
   if (!fallen.empty()) Fail(node, "its watermark `" + std::string(fallen) + "` has fallen");
 }
 
@@ -130,13 +130,13 @@ void Invariants::RowDurable(const SimNode& node, const RowCommit& change) {
   const Replica& replica = node.lane().node().replica();
   if (change.cause == RowCause::kHandedOver || change.cause == RowCause::kCleared) {
     // An older copy may have begun that by the layouts of the copy.
-    if (MayDrop(node, row_key) || node.lane().node().steps().older_copy || replica.filling()) return;
+    if (MayDrop(node, row_key) || node.lane().node().steps().older_copy || replica.refilling()) return;
   }
   if (change.cause == RowCause::kVetted) world_.Add(Count::kVetted);
   const RecordBytes lasts = Collected(before, replica.cuts().gc_watermark);
   if (lasts != before) world_.Add(Count::kCollected);
   // A node that fills takes the row of the full replicas in place of an old one.
-  const bool fills = replica.holdings().filling(row_key) || change.cause == RowCause::kVetted;
+  const bool fills = !replica.state().IsComplete(row_key) || change.cause == RowCause::kVetted;
   if (fills && OldestCounter(*before) <= highest_cut_) return;
   if (!Decode(after).seen.Covers(Decode(lasts).seen)) {
     Fail(node, "forgot something of " + DescribeRowKey(row_key) + ": it held " + DescribeRecord(before) +

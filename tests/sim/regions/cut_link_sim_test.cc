@@ -58,10 +58,10 @@ TEST(CutLinkSim, ALostStoreRefillsUntilItHasComparedAcross) {
   scene.cluster.ReplaceDisk(3);
   scene.Confine({0, 1, 2});
   scene.cluster.Run(Seconds(60));
-  EXPECT_TRUE(scene.cluster.core(3).replica().filling());
+  EXPECT_TRUE(scene.cluster.core(3).replica().refilling());
   scene.Release();
   scene.cluster.Run(Seconds(90));
-  EXPECT_FALSE(scene.cluster.core(3).replica().filling());
+  EXPECT_FALSE(scene.cluster.core(3).replica().refilling());
   EXPECT_EQ(scene.Holders(), std::set<size_t>());
 }
 
@@ -104,7 +104,7 @@ TEST(CutLinkSim, ARegionServesAloneAfterARestartAndALostDisk) {
   cluster.JoinRegions();
   cluster.Run(Seconds(30));
   EXPECT_EQ(scene.Get(3), "bread");
-  EXPECT_FALSE(cluster.core(1).replica().filling());
+  EXPECT_FALSE(cluster.core(1).replica().refilling());
 }
 
 // The east is to go on without the west, which returns before node 1 has promised that.

@@ -65,7 +65,7 @@ struct AbsentMember : testing::Test {
 
 TEST_F(AbsentMember, AStrangerHoldsUpNothing) {
   ReplaceDiskWithout(kStranger);
-  EXPECT_FALSE(core().replica().filling());
+  EXPECT_FALSE(core().replica().refilling());
   EXPECT_FALSE(core().acceptor().durable().forgot);
   cluster.ReplaceDisk(3);  // which catches up with the first new disk
   cluster.Run(Seconds(20));
@@ -76,7 +76,7 @@ TEST_F(AbsentMember, AStrangerHoldsUpNothing) {
 
 TEST_F(AbsentMember, ANeighbourHoldsUpOnlyItsOwnRanges) {
   ReplaceDiskWithout(kNeighbour);
-  EXPECT_TRUE(core().replica().filling());
+  EXPECT_TRUE(core().replica().refilling());
   EXPECT_EQ(VotesIn("locks"), (Ranges{2, 3}));
   EXPECT_EQ(VotesIn("wide"), (Ranges{0, 1}));
   cluster.Kill(3);
@@ -111,7 +111,7 @@ TEST_F(AbsentMember, ASecondNewDiskClosesNothingThatWasCaughtUp) {
 TEST_F(AbsentMember, EachReplicaOfARangeMustAnswer) {
   LoseReachesOf(kNeighbour);
   cluster.ReplaceDisk(kNew);
-  ASSERT_TRUE(cluster.RunUntil([&] { return !core().replica().filling(); }, Seconds(30)));
+  ASSERT_TRUE(cluster.RunUntil([&] { return !core().replica().refilling(); }, Seconds(30)));
   cluster.Kill(kNeighbour);
   cluster.Run(Seconds(20));
   EXPECT_EQ(VotesIn("wide"), (Ranges{0, 1}));
@@ -171,7 +171,7 @@ TEST_F(AbsentMember, BesideAnOlderReleaseAllMembersMustAnswer) {
   cluster.control(kStranger).SetRelease(feature::kVotesByRange.since - 1);
   cluster.Run(Seconds(2));
   ReplaceDiskWithout(kStranger);
-  EXPECT_FALSE(core().replica().filling());
+  EXPECT_FALSE(core().replica().refilling());
   EXPECT_EQ(VotesIn("locks"), Ranges{});
 }
 

@@ -106,7 +106,7 @@ void SimControl::WakeAt(Micros when) {
 
 NodeFactsValue SimControl::Facts() const {
   const Node& core = node_.lane().node();
-  NodeFactsValue facts = {.filling = core.replica().filling(),
+  NodeFactsValue facts = {.filling = core.replica().refilling(),
                           .abstains = core.catch_up().abstains(),
                           .closed = core.catch_up().closed(),
                           .version = version_};

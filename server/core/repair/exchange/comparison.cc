@@ -85,7 +85,7 @@ void RangeComparison::MaybeTakeNewerFirst() {
   const size_t suspects = suspects_.leaves().size();
   if (suspects < kNewerFirstLeavesMin || suspects * kNewerFirstSparsest < leaves) return;
   // A refill or a rebalance lacks rows of any age.
-  if (!result_.confirmed || task_.on_demand() || parts_.replica.filling()) return;
+  if (!result_.confirmed || task_.on_demand() || parts_.replica.refilling()) return;
   if (moved_ || flow_.was_refused || !newer_.leaves.empty()) return;
   newer_ = {suspects_.leaves(), parts_.replica.cuts().cut};
 }
@@ -133,12 +133,12 @@ bool RangeComparison::MustWaitWithRows(const Turn& turn) const {
 
 // Whether it is for a range that a rebalance gives this node.
 bool RangeComparison::Fetches() const {
-  return parts_.replica.holdings().gaining() && task_.on_demand() && !task_.for_operator();
+  return parts_.replica.state().has_incoming_ranges() && task_.on_demand() && !task_.for_operator();
 }
 
 // Whether a refill, a rebalance or a vote waits for it.
 bool RangeComparison::Recovers() const {
-  return task_.on_demand() ? !task_.give_only && !task_.for_operator() : parts_.replica.filling();
+  return task_.on_demand() ? !task_.give_only && !task_.for_operator() : parts_.replica.refilling();
 }
 
 bool RangeComparison::MayAskSums(const Turn& turn) const {
@@ -174,7 +174,7 @@ void RangeComparison::SumsRead(const Turn& turn, gyre::SumsRead read) {
     }
   }
   if (quick_ && asked.sums.size() < read.sums.size()) return GiveUpAsTooLarge();
-  if (asked.sums.size() < read.sums.size() && !BearsDirtyAnswer(parts_.replica.filling())) return Abandon();
+  if (asked.sums.size() < read.sums.size() && !BearsDirtyAnswer(parts_.replica.refilling())) return Abandon();
   if (asked.slices.empty()) return Close(turn, op);
   request->slices = asked.slices;
   parts_.counters.CountSlices(asked.sums.size());

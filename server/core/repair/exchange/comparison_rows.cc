@@ -187,8 +187,8 @@ void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& o
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   // The peer has exchanged for each cut that any member holds, even if it does not hold that cut yet. So a
   // row that a rebalance gives this node is good under this node's cut, as one of a stream is.
-  const bool lacked = own.record == nullptr && Fetches() && !parts_.replica.filling() &&
-                      parts_.replica.holdings().filling(row.row_key);
+  const bool lacked = own.record == nullptr && Fetches() && !parts_.replica.refilling() &&
+                      !parts_.replica.state().IsComplete(row.row_key);
   if (lacked) cut = std::max(cut, parts_.replica.row_cuts().ForIntake(turn, row.row_key));
   const absl::StatusOr<Intake> merged =
       JudgeAndMerge(turn, parts_.replica.row_cuts(), row.row_key, own.record, {row.record, cut},
@@ -203,7 +203,7 @@ void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& o
   if (newer_.than != 0 && own.record == nullptr) return;
   if (merged->verdict == Intake::kDisputed || SameRecord(merged->row, row.record)) return;
   // A row that this node still fetches has just been checked against the peer's cut.
-  const bool checked = merged->taken() && parts_.replica.holdings().filling(row.row_key);
+  const bool checked = merged->taken() && !parts_.replica.state().IsComplete(row.row_key);
   SendRow(turn, request, row.row_key, {merged->row ? merged->row : EmptyRecord(), checked ? cut : own.cut});
 }
 

@@ -132,7 +132,7 @@ void Exchange::NoticeEnds(const Turn& turn) {
 
 // A refill expects large differences, so a quick attempt would be wasted.
 void Exchange::SurveyEnded(const Turn& turn) {
-  if (turn.spans_regions() && !replica_.filling()) {
+  if (turn.spans_regions() && !replica_.refilling()) {
     while (std::optional<RangeSurvey::Range> range = rounds_.TakeNext(turn))
       quick_.Add({TaskOf(*range), *std::move(range)});
   }

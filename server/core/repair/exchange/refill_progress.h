@@ -6,7 +6,7 @@
 // With local quorums, a read needs only the writes of its own group. So E2 answers reads once it has compared
 // with E1 and E3, if neither refilled then. Two empty stores would agree that every key is absent.
 //
-// Holdings says whether the node refills. This class only reports the end. Not thread-safe.
+// ReplicaState says whether the node refills. This class only reports the end. Not thread-safe.
 #pragma once
 
 #include <optional>
@@ -37,7 +37,7 @@ class RefillProgress {
   bool HasFilled(const RepairTask::Key& key) const { return filled_.contains(key); }
 
   // Whether the store needs no further comparison to be full.
-  bool complete() const { return complete_ || !replica_.filling(); }
+  bool complete() const { return complete_ || !replica_.refilling(); }
   // Once after each round of a refill: the ranges in which this node may answer reads.
   std::optional<KeySpans> TakeFullRanges() { return std::exchange(full_ranges_, std::nullopt); }
 

@@ -16,7 +16,7 @@ void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool st
   if (!read.request.asked) return;
   const std::vector<RowHash>& theirs = *read.request.asked;
   peer::CompareSumsReply reply = {
-      .filling = replica_.filling() && !replica_.holdings().awaits_handover(),
+      .filling = replica_.state().store() == StoreState::kRefilling,
       .streamed_to = streamed_to,
       .backlogged = turn.links.IsBacklogged(turn.now.steady, read.request.asked_by)};
   for (size_t i = 0; i < read.sums.size(); ++i) {
@@ -69,7 +69,7 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   // A and B both refill, and B refuses A's old rows until A has compared with the full replica C. B asks
   // again without a pause. As A's partner, it would keep A from that very comparison.
   const bool both_refill =
-      replica_.filling() && replica_.cuts().highest > 0 && replica_.watermarks().CutOfPeer(from) == 0;
+      replica_.refilling() && replica_.cuts().highest > 0 && replica_.watermarks().CutOfPeer(from) == 0;
   if (asked.quick || both_refill) return turn.Send(from, op, std::move(reply));
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
   if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());

@@ -48,7 +48,7 @@ class Replicas {
   }
   Micros now() const { return now_; }
   const Rows& rows(NodeId id) { return sides_[id].rows; }
-  bool filling(NodeId id) { return sides_[id].node->replica().filling(); }
+  bool filling(NodeId id) { return sides_[id].node->replica().refilling(); }
   const Exchange& exchange(NodeId id) { return sides_[id].node->exchange(); }
   uint64_t sent() {
     uint64_t sent = 0;

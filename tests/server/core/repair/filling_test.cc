@@ -67,7 +67,7 @@ TEST_F(FillingTest, ItReadsAQuorumOfTheOthersBeforeItCoordinates) {
 
 TEST_F(FillingTest, ItIsFullOnceAllOthersWereFoundEqual) {
   EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
-  EXPECT_FALSE(node->replica().filling());
+  EXPECT_FALSE(node->replica().refilling());
   EXPECT_TRUE(out.filled);
   Answer(kB, 5, peer::FetchRow{RowKeyOf("k")});
   EXPECT_EQ(std::get<peer::FetchReply>(Sent().at(0).message.body).code, absl::StatusCode::kOk);
@@ -87,13 +87,13 @@ TEST_F(FillingTest, ANewMemberThatLostItsStoreFillsUntilReadsGoByItsLayout) {
   Step(PeerUp{kC});
   // Twice: for its first seconds any node that shares nothing goes on filling.
   for (int rounds = 0; rounds < 2; ++rounds) EXPECT_EQ(CompareAll(), std::set<NodeId>{});
-  EXPECT_TRUE(node->replica().filling());
+  EXPECT_TRUE(node->replica().refilling());
   layouts.other = nullptr;
   layouts.reads_other = false;
   layouts.stamp = 3;
   Step(NewLayouts{layouts});
   EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
-  EXPECT_FALSE(node->replica().filling());
+  EXPECT_FALSE(node->replica().refilling());
 }
 
 // An older copy of a disk may hold a layout from before the node joined, by which it has nothing to refill.
@@ -103,23 +103,23 @@ TEST_F(FillingTest, ANodeOutsideItsStoredLayoutWaitsForALaterOne) {
   Restart(std::nullopt, *MakeView(stored));
   for (int second = 0; second < 2; ++second) TickAfter(Seconds(1));
   ASSERT_GT(node->exchange().counters().rounds, 0u);
-  ASSERT_TRUE(node->replica().filling());
+  ASSERT_TRUE(node->replica().refilling());
 
   Layout current = ThreeNodes()->layout;
   current.epoch = current.fence = 2;
   Step(NewLayouts{{.view = *MakeView(current), .stamp = 2}});
   EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
-  EXPECT_FALSE(node->replica().filling());
+  EXPECT_FALSE(node->replica().refilling());
 }
 
 TEST_F(FillingTest, AMemberThatIsAwayKeepsItFilling) {
   Step(PeerDown{kC});
   EXPECT_EQ(CompareAll(), std::set<NodeId>{kB});
-  EXPECT_TRUE(node->replica().filling());
+  EXPECT_TRUE(node->replica().refilling());
   EXPECT_FALSE(out.filled);
   Step(PeerUp{kC});
   EXPECT_TRUE(CompareAll().contains(kC));
-  EXPECT_FALSE(node->replica().filling());
+  EXPECT_FALSE(node->replica().refilling());
 }
 
 }  // namespace
