@@ -73,6 +73,32 @@ TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
   EXPECT_EQ(KeysAtTheEnd(), kKeys);
 }
 
+// Node 1 is down from the start, so no member ever confirms a timestamp.
+TEST(LeftoverRowsOfANewCluster, StayWhenAnAbortedJoinIsRepeated) {
+  ScriptedCluster cluster({.nodes = 3, .members = 2, .keyspaces = {{.name = "one", .n = 1}}});
+  cluster.Kill(1);
+  std::set<std::string> on_node_0;
+  for (int i = 0; i < 40; ++i) {
+    if (cluster.ReplicasOf(KeyOf(i), "one")[0] == 0) on_node_0.insert(KeyOf(i));
+  }
+  cluster.BeginMove(cluster.WithMembers({1, 2}));
+  ASSERT_TRUE(
+      cluster.RunUntil([&] { return cluster.core(2).layouts().moving() && cluster.core(2).steps().ready; }));
+  const auto key = std::ranges::find_if(
+      on_node_0, [&](const std::string& each) { return cluster.ReplicasOf(each, "one")[0] == 2; });
+  ASSERT_NE(key, on_node_0.end());
+  cluster.Put(0, {.keyspace = "one", .key = *key, .value = "v"});
+  cluster.AbortMove();
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.moving(); }));
+  cluster.Kill(0);
+  cluster.node(0).LoseDisk();
+  cluster.Start(0);
+  ASSERT_EQ(cluster.core(2).replica().cuts().heard_of, 0U);
+  cluster.BeginMove(cluster.WithMembers({1, 2}));
+  cluster.Run(Seconds(5));
+  EXPECT_NE(cluster.node(2).Durable(cluster.RowKeyOf(*key, "one")), nullptr);
+}
+
 // Node 1 returns to fewer ranges than it had, so some of its old rows lie outside of them.
 TEST_F(LeftoverRows, ThatHaveMissedTheirDeletesAreErasedWhenTheNodeJoinsAgain) {
   Move({0, 1});

@@ -133,6 +133,7 @@ void ScriptedCluster::BeginMove(Layout next) {
   ASSERT_FALSE(moving());
   next.epoch = next.fence = view_->layout.epoch + 1;
   next.base_digest = view_->digest;
+  next.abort = false;
   layouts_ = {
       .view = *MakeView(std::move(next)), .other = view_, .reads_other = true, .stamp = layouts_.stamp + 1};
   view_ = layouts_.view;

@@ -152,6 +152,8 @@ void StableCut::NoteCuts(const Turn& turn) {
   const CutMarks before = sent_;
   sent_.all = replica.cuts().gc_watermark;
   if (IsExcused()) sent_.excused = std::max(sent_.excused, std::min(replica.cuts().heard_of, kCounterMax));
+  // An excuse also records that this store has been a member's, even if no timestamp was confirmed yet.
+  if (replica.state().role() == MemberRole::kJoining) sent_.excused = std::max<uint64_t>(sent_.excused, 1);
   if (replica.state().leftover() == LeftoverRows::kUnchecked) CheckStrays(turn);
   const bool vouches_for_more =
       replica.state().leftover() == LeftoverRows::kTrusted && sent_.vouched < std::max(sent_.cut, sent_.all);
