@@ -4,6 +4,8 @@
 #include <poll.h>
 #include <utility>
 
+#include "server/core/coordinator/restarts.h"
+
 namespace gyre {
 
 // Unary calls are not waited for: their clients cannot be told, and only a refusal sends them elsewhere.

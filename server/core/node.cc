@@ -41,11 +41,10 @@ Node::Node(Config config, ActorClock clock)
       exchange_(replica_, config.first_op),
       vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
-      stable_cut_(config.cuts, config.limits.drift_ms,
-                  {replica_, coordinator_, exchange_, handoff_, clock_.filter()}),
-      heartbeats_(replica_, clock_, stable_cut_, {{clock_, restarts_, replica_, handoff_}, config.first_op}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
+      heartbeats_({replica_, clock_, exchange_, coordinator_, restarts_, handoff_, dropper_}, config.cuts,
+                  config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
       giving_(headroom_, config.moves.control.bytes_per_second),
       moved_(replica_, dropper_, taking_),
@@ -117,7 +116,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
              },
              input);
   PassOnNews(turn);
-  if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
+  if (heartbeats_.LearnTimestampFloor(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
   if (out.replies.size() > replies) NoticeReplies(turn, replies);
 }
@@ -200,7 +199,7 @@ LaneSteps Node::steps() const {
   return {.stamp = layouts_.stamp,
           .epoch = layouts_.view->layout.epoch,
           .ready = movement_.ready(),
-          .synced = movement_.synced() && catch_up_.synced() && stable_cut_.excuse_is_durable() &&
+          .synced = movement_.synced() && catch_up_.synced() && heartbeats_.excuse_is_durable() &&
                     parting_.checked(),
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
@@ -307,7 +306,6 @@ void Node::Tick(Now now, Outbox& out) {
   replica_.state().OnTick(turn.now.steady);
   handoff_.SetPaused(replica_.state().awaits_first_heartbeat() ||
                      (replica_.refilling() && !replica_.cuts().known));
-  stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
   ForEachJob(*this, [&](auto& job) {
     job.Tick(turn);
     PassOnNews(turn);

@@ -13,6 +13,7 @@
 
 #include "server/core/base/headroom.h"
 #include "server/core/coordinator/coordinator.h"
+#include "server/core/gc/collector.h"
 #include "server/core/heartbeat/heartbeat_job.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
@@ -25,10 +26,8 @@
 #include "server/core/movement/transfer_pace.h"
 #include "server/core/movement/waiting_pages.h"
 #include "server/core/node_config.h"
-#include "server/core/repair/collector.h"
 #include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/handoff.h"
-#include "server/core/repair/stable_cut.h"
 #include "server/core/repair/vetter.h"
 #include "server/core/replica/page_intake.h"
 #include "server/core/replica/replica.h"
@@ -65,7 +64,7 @@ class Node {
   const Replica& replica() const { return replica_; }
   const Exchange& exchange() const { return exchange_; }
   const Handoff& handoff() const { return handoff_; }
-  const StableCut& stable_cut() const { return stable_cut_; }
+  const std::vector<GcBlocker>& gc_blockers() const { return heartbeats_.blockers(); }
   const Movement& movement() const { return movement_; }
   const Refill& refill() const { return refill_; }
   const Streams& moved() const { return moved_; }
@@ -145,10 +144,9 @@ class Node {
   Exchange exchange_;
   Vetter vetter_;
   Handoff handoff_;
-  StableCut stable_cut_;
-  HeartbeatJob heartbeats_;
   Collector collector_;
   Dropper dropper_;
+  HeartbeatJob heartbeats_;
   TransferPace taking_;
   TransferPace giving_;
   WaitingPages waiting_pages_;

@@ -11,7 +11,7 @@
 
 namespace gyre {
 
-// A peer's first message on a link is its stable cut, so a node that starts loses nothing by waiting for one.
+// A peer's first message on a link is a heartbeat, so a node that starts loses nothing by waiting for one.
 bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (input.from == config_.self) return true;
   if (rolled_back() || layouts_.GaveUp(input.from)) return false;
@@ -19,9 +19,7 @@ bool Node::Hears(const Turn& turn, const FromPeer& input) {
   // The promise of a take-over may come from an older copy of the disk, which any peer's cut must still show.
   if (heartbeat == nullptr)
     return !replica_.state().awaits_first_heartbeat() && !layouts_.Abandons(input.from);
-  return replica_.state().CheckRollback(turn, input.layout.epoch,
-                                        stable_cut_.ShowsOlderCopy(heartbeat->cuts)) &&
-         stable_cut_.Hears(input.layout.epoch);
+  return heartbeats_.Admits(turn, input.layout.epoch, *heartbeat);
 }
 
 void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {

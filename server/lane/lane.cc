@@ -259,7 +259,7 @@ void Lane::Publish(Now now) {
   numbers_.steps = node_.steps();
   CountMoves(now);
   if (hints != *numbers_.hints) numbers_.hints = std::make_shared<const NodeNumbers::Hints>(std::move(hints));
-  if (const auto& blockers = node_.stable_cut().blockers(); blockers != *numbers_.cut_blockers)
+  if (const auto& blockers = node_.gc_blockers(); blockers != *numbers_.cut_blockers)
     numbers_.cut_blockers = std::make_shared<const NodeNumbers::Blockers>(blockers);
   runtime_.stats.Publish(numbers_);
 }

@@ -12,9 +12,9 @@
 #include "ring/ring.h"
 #include "ring/token_range.h"
 #include "server/core/consensus/register_proposer.h"
+#include "server/core/gc/blockers.h"
 #include "server/core/layout/layouts.h"
 #include "server/core/repair/exchange/exchange.h"
-#include "server/core/repair/stable_cut.h"
 #include "server/core/watch/change_feed.h"
 
 namespace gyre {
@@ -43,7 +43,7 @@ struct MoveStats {
 // All are of the end of one turn. Counts rise from the start of the node.
 struct NodeNumbers {
   using Hints = std::map<NodeId, HintStats>;  // by the node that they are for
-  using Blockers = std::vector<StableCut::Blocker>;
+  using Blockers = std::vector<GcBlocker>;
   using Moves = std::vector<MoveStats>;
   // Never null. They seldom change, so the numbers of many turns share them.
   std::shared_ptr<const Hints> hints = std::make_shared<const Hints>();

@@ -1,7 +1,7 @@
 // What the stable cut means for records: which versions it covers, and what may leave the disk for good.
 //
 // A stable cut is a counter. Whoever holds one knows of every value and delete at or below it (how that comes
-// about: server/core/repair/stable_cut.h), so that a value at or below it which the holder lacks was
+// about: server/core/gc/stable_cut.h), so that a value at or below it which the holder lacks was
 // superseded, even where nothing is left that says so. Pure functions.
 #pragma once
 

@@ -35,11 +35,11 @@ TEST(CasesA, Case1_ADeleteOutlivesAReplicaThatMissedItAndWasAwayForLong) {
     DeleteCall call = {.key = "k"};
     if (with_context) call.context = cluster.Get(1, {.key = "k"}).context;
     cluster.Delete(1, call);
-    const StableCut::Blocker away = {cluster.node(2).id(), "it is down"};
+    const GcBlocker away = {cluster.node(2).id(), "it is down"};
     for (int week = 0; week < 3; ++week) {
       cluster.PassWeeks(1);
-      EXPECT_EQ(cluster.core(0).stable_cut().blockers(), std::vector{away});
-      EXPECT_EQ(cluster.core(1).stable_cut().blockers(), std::vector{away});
+      EXPECT_EQ(cluster.core(0).gc_blockers(), std::vector{away});
+      EXPECT_EQ(cluster.core(1).gc_blockers(), std::vector{away});
       EXPECT_TRUE(cluster.OnDisk(0, "k").tombstone()) << "kept while a replica has not confirmed it";
       EXPECT_TRUE(cluster.OnDisk(1, "k").tombstone());
     }

@@ -7,7 +7,7 @@ namespace gyre::cases {
 namespace {
 
 using Values = std::vector<std::string>;
-using Blockers = std::vector<StableCut::Blocker>;
+using Blockers = std::vector<GcBlocker>;
 
 // A key on four nodes: three replicas, and who stands in for them.
 struct Placed {
@@ -62,7 +62,7 @@ TEST(CasesA, Case1_AHolderOfAnOldHintThatWasAwayForWeeksBringsNothingBack) {
     for (const size_t replica : {at.a, at.b, at.c}) {
       EXPECT_LT(cluster.CutOfAll(replica), old);
       EXPECT_TRUE(cluster.OnDisk(replica, "k").tombstone());
-      EXPECT_EQ(cluster.core(replica).stable_cut().blockers(), (Blockers{{holder, why}}));
+      EXPECT_EQ(cluster.core(replica).gc_blockers(), (Blockers{{holder, why}}));
     }
   };
   for (int week = 0; week < 4; ++week) {
@@ -102,7 +102,7 @@ TEST(CasesA, Case1_AHintThatCannotBeReadHoldsTheStableCutBack) {
   EXPECT_EQ(cluster.CutOfAll(at.a), cut);
   const Blockers held_back = {
       {holder, "it has yet to confirm that its earlier writes and hints are delivered"}};
-  EXPECT_EQ(cluster.core(at.a).stable_cut().blockers(), held_back);
+  EXPECT_EQ(cluster.core(at.a).gc_blockers(), held_back);
   EXPECT_TRUE(cluster.OnDisk(at.a, "k").tombstone());
 }
 
@@ -144,11 +144,10 @@ TEST(CasesA, Case1_ACoordinatorThatWasPausedInMidRepairBringsNothingBack) {
       EXPECT_EQ(cluster.CutOfAll(at.a), cut);
       EXPECT_TRUE(cluster.OnDisk(at.a, "k").tombstone());
       EXPECT_TRUE(cluster.OnDisk(at.b, "k").tombstone());
-      const Blockers blockers = cluster.core(at.a).stable_cut().blockers();
+      const Blockers blockers = cluster.core(at.a).gc_blockers();
       ASSERT_FALSE(blockers.empty());
       EXPECT_EQ(blockers[0].why, "its clock is behind");
-      for (const StableCut::Blocker& blocker : blockers)
-        EXPECT_EQ(blocker.node, cluster.node(coordinator).id());
+      for (const GcBlocker& blocker : blockers) EXPECT_EQ(blocker.node, cluster.node(coordinator).id());
     }
     ASSERT_TRUE(cluster.node(coordinator).paused());
     cluster.Run(until - cluster.now() + Seconds(1));

@@ -68,6 +68,7 @@ class Coordinator {
   OpId next_op() const { return ops_.next_id(); }
   // Whether an operation with a lower id is still running or lingering.
   bool AnyBefore(OpId id) const { return ops_.AnyBefore(id); }
+  OpId OldestOp() const { return ops_.Oldest(); }
   size_t calls_in_flight() const { return ops_.calls_in_flight(); }
   uint64_t forwards_refused() const { return replies_.forwards_refused(); }
   size_t timers() const { return ops_.alarms(); }

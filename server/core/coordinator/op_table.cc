@@ -30,6 +30,12 @@ bool OpTable::AnyBefore(OpId id) const {
   return std::ranges::any_of(ops_, [&](const auto& each) { return each.first < id; });
 }
 
+OpId OpTable::Oldest() const {
+  OpId oldest = next_id();
+  for (const auto& [id, op] : ops_) oldest = std::min(oldest, id);
+  return oldest;
+}
+
 void OpTable::SetAlarm(Micros when, OpId id) {
   // Most operations end long before their deadline, so obsolete alarms would pile up.
   constexpr size_t kObsoleteMax = 1024;

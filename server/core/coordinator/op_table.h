@@ -57,6 +57,8 @@ class OpTable {
   // Sorted, because the order of the hash table would make the core nondeterministic.
   std::vector<OpId> SortedIds() const;
   bool AnyBefore(OpId id) const;
+  // The lowest id of an operation, or the next id if there is none. The cost is linear.
+  OpId Oldest() const;
   size_t calls_in_flight() const { return ops_.size() - lingering_; }
 
   void SetAlarm(Micros when, OpId id);

@@ -4,21 +4,38 @@
 // node's clock. Each heartbeat that arrives updates both agreements.
 #pragma once
 
+#include "server/core/coordinator/coordinator.h"
+#include "server/core/gc/blockers.h"
+#include "server/core/gc/stable_cut.h"
 #include "server/core/heartbeat/cluster_clock.h"
 #include "server/core/heartbeat/heartbeat_sender.h"
-#include "server/core/repair/stable_cut.h"
+#include "server/core/movement/dropper.h"
+#include "server/core/repair/exchange/exchange.h"
 
 namespace gyre {
 
 // Not thread-safe.
 class HeartbeatJob {
  public:
-  // The references must outlive the job.
-  HeartbeatJob(Replica& replica, ClusterClock& clock, StableCut& stable_cut, const HeartbeatSender& sender)
-      : replica_(replica), clock_(clock), stable_cut_(stable_cut), sender_(sender) {}
+  // They must outlive the job.
+  struct Parts {
+    Replica& replica;
+    ClusterClock& clock;
+    Exchange& exchange;
+    const Coordinator& coordinator;
+    const Restarts& restarts;
+    const Handoff& handoff;
+    const Dropper& cleanup;
+  };
+  // `stored` is what the last run left on disk, and `first_op` is as for HeartbeatSender.
+  HeartbeatJob(const Parts& parts, const CutMarks& stored, OpId first_op);
 
   void Tick(const Turn& turn);
   Micros next_deadline() const { return sender_.next_round_at(); }
+  // As WatermarkTracker::Admits. Only such a heartbeat may be passed to OnHeartbeat.
+  bool Admits(const Turn& turn, uint64_t epoch, const peer::Heartbeat& heartbeat) {
+    return tracker_.Admits(turn, epoch, heartbeat.cuts);
+  }
   void OnHeartbeat(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat);
   void OnReplicasChanged(const Turn& turn);
   void OnPeerUp(const Turn& turn, NodeId node) { sender_.SendTo(turn, node); }
@@ -28,10 +45,20 @@ class HeartbeatJob {
   // The notices for `node` have changed.
   void Notify(const Turn& turn, NodeId node) { sender_.SendTo(turn, node); }
 
+  // As in WatermarkTracker.
+  bool LearnTimestampFloor(const Turn& turn) { return tracker_.LearnTimestampFloor(turn); }
+  bool excuse_is_durable() const { return tracker_.excuse_is_durable(); }
+  // As of the last round.
+  const std::vector<GcBlocker>& blockers() const { return blockers_; }
+
  private:
-  Replica& replica_;
-  ClusterClock& clock_;
-  StableCut& stable_cut_;
+  CutFacts GatherFacts(const Turn& turn) const;
+  uint64_t drift_ms() const { return parts_.clock.agreed().drift_ms; }
+
+  const Parts parts_;
+  WatermarkTracker tracker_;
+  StableCut stable_cut_;
+  std::vector<GcBlocker> blockers_;
   HeartbeatSender sender_;
   bool was_incomplete_ = false;
 };

@@ -1,6 +1,6 @@
 // What this node knows of the stable cut: its own watermarks, and the cut of each peer.
 //
-// The protocol that advances them is in repair/stable_cut.h. This class keeps its results where the replica
+// The protocol that advances them is in gc/stable_cut.h. This class keeps its results where the replica
 // can consult them for each row (row_cuts.h). cuts.h defines each watermark.
 #pragma once
 

@@ -39,7 +39,7 @@ void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
   const NodeNumbers numbers = outlook.lane_stats.Read();
   const uint64_t cut_ms = numbers.stable_cut_ms;
   if (cut_ms > 0) cut.set_lag_ms(now_ms - std::min(now_ms, cut_ms));
-  for (const StableCut::Blocker& blocker : *numbers.cut_blockers) {
+  for (const GcBlocker& blocker : *numbers.cut_blockers) {
     v1::CutBlocker& to = *cut.add_blocked_by();
     to.set_node(ToString(blocker.node));
     to.set_why(blocker.why);

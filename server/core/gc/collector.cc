@@ -1,5 +1,5 @@
 // Collection of what a stable cut lets go.
-#include "server/core/repair/collector.h"
+#include "server/core/gc/collector.h"
 
 #include <utility>
 

@@ -14,9 +14,16 @@
 #include <optional>
 
 #include "server/core/base/step_filter.h"
-#include "server/core/coordinator/coordinator.h"
+#include "server/core/message/turn.h"
 
 namespace gyre {
+
+// The coordinator's operations. Their ids rise.
+struct RunningOps {
+  OpId oldest = 0;  // That is still running. Equal to `next` if there is none.
+  OpId next = 0;
+  bool AnyBefore(OpId op) const { return oldest < op; }
+};
 
 class Readiness {
  public:
@@ -27,10 +34,10 @@ class Readiness {
         ended_ms_(MillisOfCounter(confirmed)) {}
 
   // To be called about once a second, but not while this node may hold hints with values.
-  void Advance(const Turn& turn, const Coordinator& coordinator) {
-    if (coordinator.AnyBefore(next_op_)) return;
-    next_op_ = coordinator.next_op();
-    ended_ms_ = coordinator.AnyBefore(next_op_) ? next_ms_ : turn.time_ms;
+  void Advance(const Turn& turn, const RunningOps& ops) {
+    if (ops.AnyBefore(next_op_)) return;
+    next_op_ = ops.next;
+    ended_ms_ = ops.AnyBefore(next_op_) ? next_ms_ : turn.time_ms;
     next_ms_ = turn.time_ms;
   }
 

@@ -1,5 +1,5 @@
 // The stable cut of one node among three: what raises it, what holds it back, and what it forbids.
-#include "server/core/repair/stable_cut.h"
+#include "server/core/gc/stable_cut.h"
 
 #include "tests/server/core/driven_node.h"
 
@@ -78,24 +78,24 @@ TEST_F(StableCutTest, AMemberThatHasSaidNothingHoldsItBack) {
   Say(kB, {.ready = kNow});
   Run(Seconds(3));
   EXPECT_EQ(Held().confirmed, 0u);
-  ASSERT_EQ(node->stable_cut().blockers().size(), 1u);
-  EXPECT_EQ(node->stable_cut().blockers()[0].node, kC);
+  ASSERT_EQ(node->gc_blockers().size(), 1u);
+  EXPECT_EQ(node->gc_blockers()[0].node, kC);
 }
 
 TEST_F(StableCutTest, AMemberThatIsAwayIsNamed) {
   BothSay({.ready = kNow});
   Step(PeerDown{kC});
   Run(Seconds(2));
-  const StableCut::Blocker expected = {kC, "it is down"};
-  EXPECT_EQ(node->stable_cut().blockers(), std::vector{expected});
+  const GcBlocker expected = {kC, "it is down"};
+  EXPECT_EQ(node->gc_blockers(), std::vector{expected});
 }
 
 TEST_F(StableCutTest, OnlyWrongClocksAndAbortedJoinsAreNotRoutine) {
-  using Kind = StableCut::Blocker::Kind;
+  using Kind = GcBlocker::Kind;
   const auto expect_blocker = [&](NodeId id, Kind kind, const char* why) {
     Run(Seconds(2));
-    const auto& blockers = node->stable_cut().blockers();
-    const auto found = std::ranges::find(blockers, id, &StableCut::Blocker::node);
+    const auto& blockers = node->gc_blockers();
+    const auto found = std::ranges::find(blockers, id, &GcBlocker::node);
     ASSERT_NE(found, blockers.end()) << why;
     EXPECT_EQ(found->kind, kind) << why;
     EXPECT_TRUE(found->why.starts_with(why)) << found->why;
@@ -121,8 +121,8 @@ TEST_F(StableCutTest, ItRestsWhileSomebodyWhoHasLeftMayHaveWhatNobodyElseHas) {
   BothSay({.ready = kNow});
   Run(Seconds(3));
   EXPECT_EQ(Held().confirmed, 0u);
-  ASSERT_EQ(node->stable_cut().blockers().size(), 1u);
-  EXPECT_EQ(node->stable_cut().blockers()[0].node, NodeId{9});
+  ASSERT_EQ(node->gc_blockers().size(), 1u);
+  EXPECT_EQ(node->gc_blockers()[0].node, NodeId{9});
   layouts.leaving.clear();
   Step(NewLayouts{layouts});
   Run(Seconds(3));

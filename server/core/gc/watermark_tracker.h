@@ -1,0 +1,68 @@
+// Applies the members' reports to this node's replica.
+//
+// stable_cut.h describes a member that takes part in every round. A node that starts, joins or refills has
+// missed rounds, and learns from the reports where the others are:
+//
+//   - After a start, whether its disk is an older copy (Admits).
+//   - After the loss of its store, or when it joins, above which timestamp it must write
+//   (LearnTimestampFloor).
+//   - When it joins again, whether the cut has advanced without it, so that its leftover rows are suspect.
+//   - When it has copied rows, which cut its sources hold. It takes that cut over (CutOfSources).
+//
+// Every node also learns the GC watermark here.
+#pragma once
+
+#include "server/core/gc/durable_watermarks.h"
+#include "server/core/gc/member_reports.h"
+
+namespace gyre {
+
+// Methods that take a Turn require a layout, unless they say otherwise. Not thread-safe.
+class WatermarkTracker {
+ public:
+  // `stored` is what the last run left on disk. The references must outlive this.
+  WatermarkTracker(const CutMarks& stored, uint64_t drift_ms, ReplicaState& state, Watermarks& watermarks)
+      : drift_ms_(drift_ms),
+        state_(state),
+        watermarks_(watermarks),
+        disk_(stored, watermarks, state, reports_) {}
+
+  // Runs the rollback check on a heartbeat from a peer with a layout of `epoch`. Returns false if the
+  // heartbeat must be ignored.
+  bool Admits(const Turn& turn, uint64_t epoch, const peer::CutReport& report) {
+    return state_.CheckRollback(turn, epoch, disk_.HasMissed(report.gc_watermark)) && reports_.Admits(epoch);
+  }
+  // Stores the report. Unless it was overtaken, one of the two updates must follow.
+  MemberReports::Arrival OnHeartbeat(NodeId from, const MemberReports::Entry& entry);
+  // The first looks at one report only. The second also finds the lowest cut, with `own` for this node.
+  void UpdateFrom(const Turn& turn, const peer::CutReport& report);
+  void UpdateFromAll(const Turn& turn, const peer::CutReport& own);
+
+  void OnPeerLost(NodeId node) { reports_.OnPeerLost(node); }
+  void OnReplicasChanged(const Turn& turn);
+  void OnRefillComplete(const Turn& turn) { disk_.SaveAfterRefill(turn, CutOfSources(turn)); }
+  // Returns true once, when the node may assign timestamps again. It needs no layout.
+  bool LearnTimestampFloor(const Turn& turn);
+
+  // The cut that this node's copied rows are good for. The sources may have left or be down by now, but each
+  // of them has held the GC watermark.
+  uint64_t CutOfSources(const Turn& turn) const;
+  // A joining node must not finish its rebalance before this, or a restart would find it an older copy.
+  bool excuse_is_durable() const;
+  bool is_member() const { return state_.role() != MemberRole::kNonMember; }
+
+  const MemberReports& reports() const { return reports_; }
+  DurableWatermarks& disk() { return disk_; }
+
+ private:
+  void Apply(const Turn& turn, const peer::CutReport& report);
+  void FinishUpdate(const Turn& turn);
+
+  const uint64_t drift_ms_;
+  ReplicaState& state_;
+  Watermarks& watermarks_;
+  MemberReports reports_;
+  DurableWatermarks disk_;
+};
+
+}  // namespace gyre
