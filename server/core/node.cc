@@ -42,17 +42,18 @@ Node::Node(Config config, ActorClock clock)
       vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
       collector_(replica_, config.first_op),
-      dropper_(replica_, exchange_, config.first_op),
-      heartbeats_({replica_, clock_, exchange_, coordinator_, restarts_, handoff_, dropper_}, config.cuts,
+      movement_ids_(OfKind(OpKind::kMovement, config.first_op)),
+      cleanup_(replica_, exchange_, movement_ids_),
+      heartbeats_({replica_, clock_, exchange_, coordinator_, restarts_, handoff_, cleanup_}, config.cuts,
                   config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
       giving_(headroom_, config.moves.control.bytes_per_second),
-      moved_(replica_, dropper_, taking_),
-      refilled_(replica_, dropper_, taking_),
-      movement_(replica_, exchange_, dropper_, moved_, config.moves),
+      moved_(replica_, movement_ids_, taking_),
+      refilled_(replica_, movement_ids_, taking_),
+      rebalance_(replica_, exchange_, moved_, movement_ids_, config.moves),
       refill_(replica_, exchange_, refilled_, config.filling ? config.refill : std::nullopt),
-      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
-                config.damage_accepted),
+      voter_recovery_({replica_, acceptor_, coordinator_.proposer(), exchange_, rebalance_}, movement_ids_,
+                      config.damage_accepted),
       parting_(exchange_.refill()),
       feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {}
 
@@ -106,11 +107,11 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](AwaitHints& asked) { handoff_.Await(turn, asked); },
                  [&](ResumeHint& resume) { handoff_.Resume(turn, resume.op); },
                  [&](EraseRow& asked) { replica_.Erase(turn, std::move(asked)); },
-                 [&](AcceptLoss&) { catch_up_.AcceptLoss(turn); },
+                 [&](AcceptLoss&) { voter_recovery_.OnLossAccepted(turn); },
                  [&](ControlMoves& control) {
-                   movement_.Control(turn, control);
+                   rebalance_.OnControl(turn, control);
                    for (TransferPace* const pace : {&taking_, &giving_})
-                     pace->SetBound(movement_.control().bytes_per_second);
+                     pace->SetBound(rebalance_.control().bytes_per_second);
                  },
                  [&](BulkDone& done) { headroom_.Spent(done.bytes); },
              },
@@ -139,8 +140,8 @@ void Node::NoticeErased(const Turn& turn) {
   for (const RowErased& answer : replica_.TakeErased()) {
     if (answer.cause == RowCause::kCollected) collector_.Erased(turn, answer);
     if (answer.cause == RowCause::kVetted) vetter_.Erased(answer);
-    if (answer.cause == RowCause::kHandedOver || answer.cause == RowCause::kCleared)
-      dropper_.Erased(turn, answer);
+    if (answer.cause == RowCause::kHandedOver) cleanup_.OnErased(turn, answer);
+    if (answer.cause == RowCause::kCleared) rebalance_.OnErased(turn, answer);
   }
 }
 
@@ -156,7 +157,7 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   std::vector<FromPeer> prepares = acceptor_.Committed(turn, batch);
   if (batch.cuts) heartbeats_.OnWatermarksCommitted(*batch.cuts, batch.status.ok());
   if (!batch.status.ok()) collector_.StartOver();
-  if (batch.moves) movement_.Committed(turn, batch.status.ok());
+  if (batch.moves) rebalance_.OnCommitted(turn, batch.status.ok());
   for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
   feed_.Committed(turn, batch);
   const bool had_rows = !batch.rows.empty();
@@ -167,16 +168,12 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
 }
 
 void Node::NoticeMoved(const Turn& turn) {
-  for (const Streams::News& news : moved_.TakeNews()) movement_.StreamMoved(turn, news);
+  for (const Streams::News& news : moved_.TakeNews()) rebalance_.OnStreamNews(turn, news);
   for (const Streams::News& news : refilled_.TakeNews()) refill_.StreamMoved(turn, news);
   for (const Exchange::Outcome& end : exchange_.TakeOutcomes()) {
-    if (dropper_.Owns(end.id)) {
-      dropper_.ErrandEnded(turn, end.id, end.ok);
-    } else if (catch_up_.Owns(end.id)) {
-      catch_up_.ErrandEnded(turn, end);
-    } else {
-      movement_.ErrandEnded(turn, end.id, end.ok);
-    }
+    cleanup_.OnRepairEnded(turn, end);
+    voter_recovery_.OnRepairEnded(turn, end);
+    rebalance_.OnRepairEnded(turn, end);
   }
 }
 
@@ -198,21 +195,22 @@ LaneSteps Node::steps() const {
   const bool leaves = layouts_.view->ring.IndexOf(config_.self) < 0;
   return {.stamp = layouts_.stamp,
           .epoch = layouts_.view->layout.epoch,
-          .ready = movement_.ready(),
-          .synced = movement_.synced() && catch_up_.synced() && heartbeats_.excuse_is_durable() &&
+          .ready = rebalance_.ready(),
+          .synced = rebalance_.synced() && voter_recovery_.synced() && heartbeats_.excuse_is_durable() &&
                     parting_.checked(),
-          .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
+          .done = !layouts_.moving() && cleanup_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
           .filling = replica_.refilling(),
           .unchecked = replica_.state().rollback_stops_clients(),
           .older_copy = rolled_back(),
           .holds_data = replica_.state().holds_data(),
-          .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck(),
+          .hands_over = mark().fence != 0 && !cleanup_.done() && !cleanup_.stuck(),
           .forgot = acceptor_.forgot()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
-  if (movement_.synced() && catch_up_.synced() && !replica_.refilling() && !catch_up_.abstains()) return {};
+  if (rebalance_.synced() && voter_recovery_.synced() && !replica_.refilling() && !voter_recovery_.abstains())
+    return {};
   std::set<NodeId> nodes = exchange_.awaited_rebuilds();
   if (moved_.met_own_damage()) nodes.insert(config_.self);
   return {nodes.begin(), nodes.end()};
@@ -238,8 +236,8 @@ ActorState Node::CleanState() const {
 
 void Node::NoticeCleanup(const Turn& turn) {
   replica_.state().OnCleanupStatus(
-      turn, {.done = dropper_.done(),
-             .has_rows_or_hints = dropper_.has_leftover() || !replica_.holds_no_hints(),
+      turn, {.done = cleanup_.done(),
+             .has_rows_or_hints = cleanup_.has_leftover() || !replica_.holds_no_hints(),
              .may_get_hints = !layouts_.HasMember(config_.self) && OwesOthers()});
 }
 
@@ -351,7 +349,8 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
     case PageRequest::Use::kHandoff:
       return handoff_.PageRead(turn, request.op, read.reply);
     case PageRequest::Use::kDrop:
-      return dropper_.PageRead(turn, request.op, read.reply);
+      cleanup_.OnPageRead(turn, request.op, read.reply);
+      return rebalance_.OnPageRead(turn, request.op, read.reply);
     case PageRequest::Use::kStream:
       for (Streams* const streams : {&moved_, &refilled_}) streams->OwnRowsRead(turn, request.op, read.reply);
       return;
@@ -421,12 +420,13 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (others) {
     replica_.state().OnReplicasChanged();
     exchange_.LayoutsChanged(turn);
-    dropper_.LayoutsChanged(turn);
+    cleanup_.OnReplicasChanged(turn);
+    rebalance_.OnReplicasChanged(turn);
     heartbeats_.OnReplicasChanged(turn);
   }
-  movement_.LayoutsChanged(turn);
+  rebalance_.OnLayoutsChanged(turn);
   refill_.LayoutsChanged(turn);
-  catch_up_.LayoutsChanged(turn);
+  voter_recovery_.OnLayoutsChanged(turn);
   parting_.LayoutsChanged(turn);
   feed_.LayoutsChanged(turn);
   if (others && !first && MayHoldWritesInHints()) replica_.clock().Retire();

@@ -17,13 +17,13 @@
 #include "server/core/heartbeat/heartbeat_job.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
-#include "server/core/movement/catch_up.h"
-#include "server/core/movement/dropper.h"
-#include "server/core/movement/movement.h"
 #include "server/core/movement/parting_ranges.h"
+#include "server/core/movement/range_cleanup.h"
+#include "server/core/movement/rebalance.h"
 #include "server/core/movement/refill.h"
 #include "server/core/movement/streams.h"
 #include "server/core/movement/transfer_pace.h"
+#include "server/core/movement/voter_recovery.h"
 #include "server/core/movement/waiting_pages.h"
 #include "server/core/node_config.h"
 #include "server/core/repair/exchange/exchange.h"
@@ -65,14 +65,14 @@ class Node {
   const Exchange& exchange() const { return exchange_; }
   const Handoff& handoff() const { return handoff_; }
   const std::vector<GcBlocker>& gc_blockers() const { return heartbeats_.blockers(); }
-  const Movement& movement() const { return movement_; }
+  const Rebalance& rebalance() const { return rebalance_; }
   const Refill& refill() const { return refill_; }
   const Streams& moved() const { return moved_; }
   const Streams& refilled() const { return refilled_; }
   const TransferPace& taking() const { return taking_; }
   const Headroom& headroom() const { return headroom_; }
-  const Dropper& dropper() const { return dropper_; }
-  const CatchUp& catch_up() const { return catch_up_; }
+  const RangeCleanup& cleanup() const { return cleanup_; }
+  const VoterRecovery& voter_recovery() const { return voter_recovery_; }
   const ChangeFeed& feed() const { return feed_; }
   const RegisterAcceptor& acceptor() const { return acceptor_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
@@ -97,9 +97,10 @@ class Node {
 
   // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
   static void ForEachJob(auto& node, auto visit) {
-    [&](auto&... job) { (visit(job), ...); }(node.moved_, node.refilled_, node.refill_, node.exchange_,
-                                             node.vetter_, node.handoff_, node.heartbeats_, node.collector_,
-                                             node.dropper_, node.movement_, node.catch_up_, node.parting_);
+    [&](auto&... job) {
+      (visit(job), ...);
+    }(node.moved_, node.refilled_, node.refill_, node.exchange_, node.vetter_, node.handoff_,
+      node.heartbeats_, node.collector_, node.cleanup_, node.rebalance_, node.voter_recovery_, node.parting_);
   }
 
   absl::Status ServesClients() const;
@@ -145,16 +146,17 @@ class Node {
   Vetter vetter_;
   Handoff handoff_;
   Collector collector_;
-  Dropper dropper_;
+  OpSequence movement_ids_;
+  RangeCleanup cleanup_;
   HeartbeatJob heartbeats_;
   TransferPace taking_;
   TransferPace giving_;
   WaitingPages waiting_pages_;
   Streams moved_;
   Streams refilled_;
-  Movement movement_;
+  Rebalance rebalance_;
   Refill refill_;
-  CatchUp catch_up_;
+  VoterRecovery voter_recovery_;
   PartingRanges parting_;
   ChangeFeed feed_;
   std::vector<std::string_view> expected_;  // row keys, for Expect

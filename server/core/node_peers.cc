@@ -128,13 +128,13 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    restarts_.Heard(turn, from, op, heartbeat.notices, coordinator_.next_op(), up_);
                    replica_.expected_hints().OnHeartbeat(turn, from, heartbeat.notices.owes_hints);
                    heartbeats_.OnHeartbeat(turn, from, input.layout.fence, op, heartbeat);
-                   catch_up_.HeardOfEpoch(from, input.layout.epoch);
+                   voter_recovery_.OnHeartbeat(from, input.layout.epoch);
                  },
                  [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
                  [&](peer::Vote& vote) {
                    coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
                  },
-                 [&](peer::Reach& said) { catch_up_.Receive(turn, from, input.layout.epoch, said); },
+                 [&](peer::Reach& said) { voter_recovery_.OnReach(turn, from, input.layout.epoch, said); },
              },
              input.message.body);
 }
@@ -146,7 +146,7 @@ void Node::StepPeerUp(const Turn& turn, NodeId node) {
   replica_.expected_hints().OnPeerUp(turn);
   handoff_.PeerUp(turn, node);
   heartbeats_.OnPeerUp(turn, node);
-  catch_up_.PeerUp(turn, node);
+  voter_recovery_.OnPeerUp(turn, node);
 }
 
 void Node::StepPeerDown(const Turn& turn, NodeId node) {
@@ -159,10 +159,10 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);
   handoff_.PeerLost(node);
-  dropper_.PeerLost(node);
+  cleanup_.OnPeerLost(turn, node);
   for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
   waiting_pages_.PeerLost(node);
-  catch_up_.PeerLost(node);
+  voter_recovery_.OnPeerLost(turn, node);
   feed_.relay().PeerLost(turn, node);
 }
 

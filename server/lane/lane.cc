@@ -234,13 +234,13 @@ void Lane::Publish(Now now) {
   numbers_.confirmed = node_.confirmed();
   numbers_.released = node_.restarts().stopping() && node_.restarts().released();
   numbers_.stopping_peers = node_.restarts().stopping_peers();
-  numbers_.abstains = node_.catch_up().abstains();
-  numbers_.closed = node_.catch_up().closed();
+  numbers_.abstains = node_.voter_recovery().abstains();
+  numbers_.closed = node_.voter_recovery().closed();
   numbers_.awaited_rebuilds = node_.awaited_rebuilds();
   numbers_.watch = node_.feed().numbers();
   numbers_.consensus = node_.consensus();
   numbers_.filling = node_.replica().refilling();
-  numbers_.dropping = !node_.dropper().done();
+  numbers_.dropping = !node_.cleanup().done();
   numbers_.rows_healed = node_.replica().rows_healed();
   numbers_.hints_refused = node_.replica().hints().refused();
   numbers_.hints_counted = node_.handoff().counted();
@@ -265,7 +265,7 @@ void Lane::Publish(Now now) {
 }
 
 void Lane::CountMoves(Now now) {
-  const Movement& movement = node_.movement();
+  const Rebalance& movement = node_.rebalance();
   const Refill& refill = node_.refill();
   const uint64_t bound = movement.control().bytes_per_second;
   numbers_.move_keys_received = node_.moved().keys_received();

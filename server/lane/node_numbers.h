@@ -88,7 +88,7 @@ struct NodeNumbers {
   WatchNumbers watch = {};
 
   ConsensusCounters consensus = {};
-  bool abstains = false;  // these two as in CatchUp
+  bool abstains = false;  // these two as in VoterRecovery
   bool closed = false;
   std::vector<NodeId> awaited_rebuilds = {};  // as in Node; nearly always empty
 

@@ -39,7 +39,7 @@ struct Salvaged {
 //   replica, and leaves the new store when it compares with one. (Where all replicas of it fill, nobody
 //   remembers that it went, and it stays: then nothing that might be a write is given up.)
 // - The node was not given it any more. Such a row is offered to its replicas under cut 0 and erased again,
-//   and erased without that before the node is given it anew (server/core/movement/dropper.h).
+//   and erased without that before the node is given it anew (server/core/movement/range_cleanup.h).
 // An erased hint is delivered once more, and merged like any that was sent twice.
 absl::StatusOr<Salvaged> Salvage(Remains& damaged, Store& fresh, absl::FunctionRef<bool()> go_on);
 

@@ -89,8 +89,8 @@ TEST(BelowNTest, ANewcomerInThePlaceOfThreeComparesWithEach) {
   b.Mute(3);
   b.cluster.BeginMove(b.cluster.WithMembers({3}));
   b.cluster.Run(Seconds(1));
-  ASSERT_FALSE(b.cluster.core(3).movement().tasks().empty());
-  for (const MoveTask& task : b.cluster.core(3).movement().tasks()) EXPECT_EQ(task.leaver, NodeId{});
+  ASSERT_FALSE(b.cluster.core(3).rebalance().tasks().empty());
+  for (const MoveTask& task : b.cluster.core(3).rebalance().tasks()) EXPECT_EQ(task.leaver, NodeId{});
   b.ExpectSwitchOnlyWithAllRowsAt(3);
 }
 

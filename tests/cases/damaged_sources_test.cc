@@ -96,7 +96,7 @@ TEST_F(DamagedSources, AnUnreadableRegisterNeedsAnAcceptedLoss) {
   Rot(a, row_key);
   LoseStore(c);
   EXPECT_FALSE(GetsVote(c));
-  EXPECT_TRUE(cluster.core(c).catch_up().closed());
+  EXPECT_TRUE(cluster.core(c).voter_recovery().closed());
   cluster.node(c).Push(AcceptLoss{});
   EXPECT_TRUE(GetsVote(c));
   EXPECT_EQ(cluster.RowsOnDisk(c), size_t{kRestingKeys + 1});

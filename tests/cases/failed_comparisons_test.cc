@@ -80,8 +80,8 @@ TEST(FailedComparison, PausesTheCatchUpOfLinearizableKeys) {
   cluster.node(2).LoseDisk();
   cluster.Start(2);
   ASSERT_NO_FATAL_FAILURE(ExpectPauseAfterSlowFailure(cluster, Millis(200)));
-  ASSERT_TRUE(cluster.core(2).catch_up().abstains());
-  EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.core(2).catch_up().abstains(); }));
+  ASSERT_TRUE(cluster.core(2).voter_recovery().abstains());
+  EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.core(2).voter_recovery().abstains(); }));
 }
 
 }  // namespace

@@ -69,7 +69,7 @@ TEST(CasesE, WhatCountsAsFetchedIsOnTheDisk) {
   m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3}));
   size_t looks = 0;
   ASSERT_TRUE(m.cluster.RunUntil([&] {
-    for (const MoveTask& task : m.cluster.core(3).movement().tasks()) {
+    for (const MoveTask& task : m.cluster.core(3).rebalance().tasks()) {
       for (int i = 0; i < m.keys; ++i) {
         const std::string row_key = m.cluster.RowKeyOf(KeyOf(i));
         if (row_key < task.span.begin || row_key >= task.span.end) continue;

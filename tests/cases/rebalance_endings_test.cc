@@ -71,7 +71,7 @@ TEST(RebalanceEnding, ANodeThatHasLeftStopsOfferingADroppedKeyspace) {
     return !offers;
   });
   ASSERT_TRUE(cluster.RunUntil([&] { return offered; }));
-  ASSERT_TRUE(cluster.core(1).dropper().has_leftover());
+  ASSERT_TRUE(cluster.core(1).cleanup().has_leftover());
 
   Layouts dropped = cluster.core(0).layouts();
   dropped.view = *MakeView(*WithoutKeyspace(cluster.view().layout, "carts"));

@@ -277,7 +277,7 @@ TEST_F(RegisterTraces, AMajorityOfLostStoresClosesUntilThatIsAccepted) {
   EXPECT_FALSE(GetsVote(a));
   Restart(a);
   EXPECT_FALSE(GetsVote(a));
-  EXPECT_TRUE(cluster.core(a).catch_up().closed());
+  EXPECT_TRUE(cluster.core(a).voter_recovery().closed());
   EXPECT_EQ(Get(c), "UNAVAILABLE");
   EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(c, ScanCall{.keyspace = "r"}).status));
   cluster.node(a).Push(AcceptLoss{});
@@ -295,7 +295,7 @@ TEST_F(RegisterTraces, AcceptedDamageOpensNoKeysThatHaveOtherReplicas) {
   cluster.Start(a);
   cluster.Run(Millis(50));
   EXPECT_FALSE(GetsVote(a));
-  EXPECT_TRUE(cluster.core(a).catch_up().closed());
+  EXPECT_TRUE(cluster.core(a).voter_recovery().closed());
 }
 
 TEST_F(RegisterTraces, AnOlderCopyOfADiskIsNoticed) {
@@ -390,16 +390,16 @@ TEST_F(MovingRegisters, ANewReplicaIsNoLongerClosedOnceALeavingVoterReturns) {
     return to == spare && std::holds_alternative<peer::Reach>(message.body);
   };
   BeginMove(/*paused=*/false);
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).movement().synced(); }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).rebalance().synced(); }));
   LoseStore(b);
   cluster.Kill(c);
   hold = [&](size_t from, size_t, const Message& message) {
     return from == spare && std::holds_alternative<peer::CompareSums>(message.body);
   };
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).catch_up().closed(); }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).voter_recovery().closed(); }));
   cluster.Start(c);
   cluster.Run(Seconds(2));
-  EXPECT_FALSE(cluster.core(spare).catch_up().closed());
+  EXPECT_FALSE(cluster.core(spare).voter_recovery().closed());
 }
 
 TEST_F(MovingRegisters, SoDoesWhoStaysWhenReplicasGetFewer) {

@@ -91,7 +91,7 @@ struct Registers {
     cluster.Run(Millis(50));
   }
   bool GetsVote(size_t node) {
-    return cluster.RunUntil([&] { return !cluster.core(node).catch_up().abstains(); }, Seconds(30));
+    return cluster.RunUntil([&] { return !cluster.core(node).voter_recovery().abstains(); }, Seconds(30));
   }
 
   ScriptedCluster cluster;

@@ -217,7 +217,7 @@ bool AnyCommand::ChangeKeyspace(LayoutChange::What what, const char* name) {
 void AnyCommand::PauseMoves(bool paused) {
   paused_ = paused;
   for (SimNode* node : cluster_.Living()) {
-    if (node->alive() && node->lane().node().movement().control().paused != paused)
+    if (node->alive() && node->lane().node().rebalance().control().paused != paused)
       node->Push(ControlMoves{.paused = paused});
   }
 }

@@ -20,7 +20,7 @@ std::string Cluster::Progress() {
   std::string text;
   for (SimNode* node : Living()) {
     if (!node->alive()) continue;
-    const Movement& movement = node->lane().node().movement();
+    const Rebalance& movement = node->lane().node().rebalance();
     const auto left =
         std::ranges::count_if(movement.tasks(), [](const MoveTask& t) { return !t.progress.done; });
     text += " " + node->name() + (movement.ready() ? " is ready" : " is not ready") +
@@ -294,7 +294,7 @@ void Cluster::AbortMove(int attempts) {
 
 void Cluster::AcceptLoss(NodeId closed) {
   SimNode& node = *nodes_[IndexOf(closed)];
-  if (!node.alive() || !node.lane().node().catch_up().closed()) return;
+  if (!node.alive() || !node.lane().node().voter_recovery().closed()) return;
   if (world_.recoveries() && !healed_) return;  // a voter may only be stopped
   if (stores_lost_ <= registers_n_min_ / 2)
     world_.Violated(node.name() + " is closed, although no majority was lost");
@@ -327,7 +327,7 @@ std::string Cluster::Unsettled() {
       if (node->lane().node().replica().refilling()) return node->name() + " fills";
       if (!layouts.leaving.empty()) return node->name() + " waits for a node that has left";
     }
-    if (layouts.HasMember(node->id()) && node->lane().node().catch_up().abstains())
+    if (layouts.HasMember(node->id()) && node->lane().node().voter_recovery().abstains())
       return node->name() + " has no vote";
     std::string stray;
     (void)node->engine().Scan(Table::kRows, {}, [&](std::string_view key, std::string_view) {

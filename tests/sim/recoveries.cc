@@ -180,7 +180,7 @@ class Recoveries {
     std::erase_if(victims, [&](SimNode* node) { return is_veteran(node) || !node->alive(); });
     const bool early = command_.paused() && std::ranges::all_of(victims, [&](SimNode* node) {
                          const Node& core = node->lane().node();
-                         return core.layouts().Joins(node->id()) && !core.movement().synced();
+                         return core.layouts().Joins(node->id()) && !core.rebalance().synced();
                        });
     if (!early) {
       victims = cluster_.Victims();
@@ -267,7 +267,7 @@ class Recoveries {
   // Only while the others still hold the layout and all rows.
   void StayerLosesDisk() {
     if (stayers_.empty() || !stayers_.front()->alive()) return;
-    if (!stayers_.front()->lane().node().movement().synced())
+    if (!stayers_.front()->lane().node().rebalance().synced())
       cluster_.Inflict(Loss::kStore, *stayers_.front());
   }
 

@@ -9,7 +9,7 @@
 #include "server/core/gc/stable_cut.h"
 #include "server/core/heartbeat/cluster_clock.h"
 #include "server/core/heartbeat/heartbeat_sender.h"
-#include "server/core/movement/dropper.h"
+#include "server/core/movement/range_cleanup.h"
 #include "server/core/repair/exchange/exchange.h"
 
 namespace gyre {
@@ -25,7 +25,7 @@ class HeartbeatJob {
     const Coordinator& coordinator;
     const Restarts& restarts;
     const Handoff& handoff;
-    const Dropper& cleanup;
+    const RangeCleanup& cleanup;
   };
   // `stored` is what the last run left on disk, and `first_op` is as for HeartbeatSender.
   HeartbeatJob(const Parts& parts, const CutMarks& stored, OpId first_op);

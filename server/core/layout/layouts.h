@@ -28,8 +28,8 @@ struct LayoutMark {
   bool operator==(const LayoutMark&) const = default;
 };
 
-// Whom a node that has lost its votes in linearizable keyspaces must ask (movement/catch_up.h). All members
-// are always enough.
+// Whom a node that has lost its votes in linearizable keyspaces must ask (movement/voter_recovery.h). All
+// members are always enough.
 enum class Witnesses : uint8_t {
   kAllMembers,
   kReplicas,    // those of a range give it a vote there, for one layout

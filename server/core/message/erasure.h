@@ -20,8 +20,8 @@ enum class RowCause : uint8_t {
   // These erase. The header that is named says how the condition is checked.
   kCollected,   // a tombstone or an expired value, below a cut that every member holds (row_cuts.h)
   kDelivered,   // a hint that was delivered, or is obsolete (handoff.h)
-  kHandedOver,  // a row that has moved, and that each replica has confirmed or refused as suspect (dropper.h)
-  kCleared,     // a row from an earlier layout, before this node fetches its range (dropper.h)
+  kHandedOver,  // a row that has moved, and that each replica has confirmed or refused (range_cleanup.h)
+  kCleared,     // a row from an earlier layout, before this node fetches its range (rebalance.h)
   kVetted,      // old values of a store that refills, which all full replicas lack (vetter.h)
 };
 inline bool Erases(RowCause cause) { return cause >= RowCause::kCollected; }

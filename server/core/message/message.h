@@ -221,7 +221,7 @@ struct Vote {
   uint64_t cut = 0;     // nothing above this was collected
   bool counts = false;  // of a read: it is as good as accepted
 };
-// What a node says of its vote (movement/catch_up.h).
+// What a node says of its vote (movement/voter_recovery.h).
 struct Reach {
   uint64_t reach = 0;   // no promise of it is above this
   uint64_t of_you = 0;  // the highest that it heard of the receiver

@@ -32,7 +32,7 @@ void ExpectRows(RowTable& table, std::span<const Row> rows) {
 }  // namespace
 
 Streams::Id Streams::Begin(NodeId source, std::string after, std::string end) {
-  const Id id = dropper_.NewOp();
+  const Id id = ids_.Next();
   streams_[id] = {source, std::move(after), std::move(end)};
   return id;
 }
@@ -70,7 +70,7 @@ void Streams::AskMore(const Turn& turn, Id id, uint64_t cut) {
   page.bytes_max = peer::FetchPage::kBytesMax;
   LimitCost(page, sources_[stream.source].page_cost);
   pace_.Begin(turn.now.steady, page);
-  stream.asked = {.op = dropper_.NewOp(),
+  stream.asked = {.op = ids_.Next(),
                   .at = turn.now.steady,
                   .check_at = turn.now.steady + kPatience,
                   .cut = cut,
@@ -106,7 +106,7 @@ void Streams::PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageR
   source.measured = true;
   Resize(source, turn.now.steady - asked.at, !reply.complete && asked.cost_max >= source.page_cost);
 
-  Page page = {.op = dropper_.NewOp(),
+  Page page = {.op = ids_.Next(),
                .rows = std::move(reply.rows),
                .cut = std::max(reply.cut, asked.cut),
                .news = {.id = id, .kind = News::Kind::kComplete, .skipped = reply.skipped}};

@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "server/core/base/headroom.h"
+#include "server/core/base/op_sequence.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
-#include "server/core/movement/dropper.h"
 #include "server/core/movement/transfer_pace.h"
 #include "server/core/replica/replica.h"
 
@@ -33,9 +33,8 @@ class Streams {
   static constexpr size_t kAtOnce = 4;  // so many are worth having
   using Id = OpId;
 
-  // `dropper` names the operations.
-  Streams(Replica& replica, Dropper& dropper, TransferPace& pace)
-      : replica_(replica), dropper_(dropper), pace_(pace) {}
+  Streams(Replica& replica, OpSequence& ids, TransferPace& pace)
+      : replica_(replica), ids_(ids), pace_(pace) {}
 
   // The rows behind `after` that are below `end`. Nothing is asked for before AskMore.
   Id Begin(NodeId source, std::string after, std::string end);
@@ -121,7 +120,7 @@ class Streams {
   std::pair<Id, Page*> FindPage(OpId op);
 
   Replica& replica_;
-  Dropper& dropper_;
+  OpSequence& ids_;
   TransferPace& pace_;
   std::map<Id, Stream> streams_;
   std::map<NodeId, Source> sources_;  // until its link breaks

@@ -47,7 +47,7 @@ enum class StoreState : uint8_t {
   kAwaitingHandover,
 };
 
-//   In a rebalance (movement.h):  kNormal ──▶ kClearing ──▶ kPending ──▶ kNormal
+//   In a rebalance (rebalance.h):  kNormal ──▶ kClearing ──▶ kPending ──▶ kNormal
 //   In a refill:                            kNormal ◀──▶ kRefilled
 enum class RangeState : uint8_t {
   kNormal,

@@ -49,7 +49,7 @@ TEST_F(BelongingTest, WhoHasLeftIsDoneWhenNoHintIsLeftWithIt) {
   Sent();
   Adopt(WithoutA());
   for (int i = 0; i < 10; ++i) TickAfter(Seconds(1));
-  EXPECT_TRUE(node->dropper().done());
+  EXPECT_TRUE(node->cleanup().done());
   EXPECT_FALSE(node->steps().done);
 }
 

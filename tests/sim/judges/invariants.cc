@@ -24,7 +24,7 @@ bool MayDrop(const SimNode& node, const std::string& row_key) {
   RowKeyParts parts;
   ParseRowKey(row_key, parts);
   const KeyspaceSpec* const keyspace = core.layouts().view->Keyspace(parts.keyspace);
-  return keyspace == nullptr || !core.movement().ready() ||
+  return keyspace == nullptr || !core.rebalance().ready() ||
          ReplicaSet::Of(*core.layouts().view, *keyspace, Token{parts.token}).SlotOf(node.id()) < 0;
 }
 

@@ -16,7 +16,7 @@ constexpr Micros kLongestGet = Seconds(2);
 Micros TimeToNotice(const World& world) { return Seconds(world.recoveries() ? 1 : 4); }
 
 bool GainsAsOrphan(const SimNode& node, const std::string& row_key) {
-  return std::ranges::any_of(node.lane().node().movement().tasks(), [&](const MoveTask& task) {
+  return std::ranges::any_of(node.lane().node().rebalance().tasks(), [&](const MoveTask& task) {
     return task.orphan && task.span.begin <= row_key && row_key < task.span.end;
   });
 }
@@ -26,7 +26,7 @@ bool GainsAsOrphan(const SimNode& node, const std::string& row_key) {
 void Ledger::TurnEnded(const SimNode& node) {
   const Node& core = node.lane().node();
   highest_cut_ = std::max(highest_cut_, core.replica().cuts().cut);
-  if (core.layouts().moving() && core.movement().synced())
+  if (core.layouts().moving() && core.rebalance().synced())
     synced_fence_[node.id()] = core.layouts().view->layout.fence;
 }
 

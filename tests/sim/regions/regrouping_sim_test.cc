@@ -75,7 +75,7 @@ TEST(RegroupingSim, AForwardedWriteCountsTheGroupOfItsClient) {
   scene.cluster.node(2).Push(ControlMoves{.paused = true});
   ASSERT_EQ(scene.Apply({.placements = {{"carts", {{"west", 3}}}}}), absl::OkStatus());
   scene.cluster.Run(Seconds(10));
-  for (const size_t node : {3, 4, 5}) ASSERT_TRUE(scene.cluster.core(node).movement().synced());
+  for (const size_t node : {3, 4, 5}) ASSERT_TRUE(scene.cluster.core(node).rebalance().synced());
   ASSERT_TRUE(scene.cluster.core(3).layouts().reads_other);
 
   scene.Confine({0, 1, 2});
@@ -96,7 +96,7 @@ TEST(RegroupingSim, AStepWaitsForAQuorumOfEachGroup) {
   ASSERT_EQ(scene.Apply(changes), absl::OkStatus());
   const auto have_synced = [&] {
     return std::ranges::all_of(std::array{6u, 7u}, [&](size_t node) {
-      return cluster.core(node).layouts().moving() && cluster.core(node).movement().synced();
+      return cluster.core(node).layouts().moving() && cluster.core(node).rebalance().synced();
     });
   };
   ASSERT_TRUE(cluster.world().Await(have_synced, Seconds(20), {100}));

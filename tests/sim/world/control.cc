@@ -107,8 +107,8 @@ void SimControl::WakeAt(Micros when) {
 NodeFactsValue SimControl::Facts() const {
   const Node& core = node_.lane().node();
   NodeFactsValue facts = {.filling = core.replica().refilling(),
-                          .abstains = core.catch_up().abstains(),
-                          .closed = core.catch_up().closed(),
+                          .abstains = core.voter_recovery().abstains(),
+                          .closed = core.voter_recovery().closed(),
                           .version = version_};
   if (node_.Steady() >= membership_->next_deadline()) facts.rows = rows_;  // only a round tells them
   facts.rebuild_obstacle = obstacle_.why;

@@ -32,7 +32,7 @@ struct NodeFactsValue {
   bool dropping = false;       // it may still hold rows that it is given no more, and counts them
   std::string refuses_writes;  // why its disk takes none; empty: it takes them
   bool compactions_stopped = false;  // tables pile up because one that they belong with cannot be read
-  bool abstains = false;             // in linearizable keyspaces, as CatchUp says
+  bool abstains = false;             // in linearizable keyspaces, as VoterRecovery says
   bool closed = false;
   uint64_t layout_epoch = 0;
   std::string version;

@@ -22,7 +22,7 @@ struct DropperTest : NodeTest {
     return static_cast<uint64_t>(
         std::ranges::count_if(disk, [](const auto& row) { return row.second != nullptr; }));
   }
-  bool Ready() const { return node->movement().ready(); }
+  bool Ready() const { return node->rebalance().ready(); }
   // Until it is ready for its layout.
   void Drop() {
     for (uint64_t turn = 0; !Ready() && turn < kRows; ++turn) {

@@ -1,0 +1,51 @@
+// Tells the members whether this node votes, and its *reach*: a ballot that none of its promises exceeds.
+//
+// Peers keep the highest reach that they have heard. It shows a node that its disk is an older copy, and
+// gives a node that has lost its store a floor for its promises. The same message carries the questions and
+// answers of voter_recovery.h.
+//
+// Each receiver writes a new reach to its disk, and under load there is one every second. So in a large
+// cluster only neighbours (layout/neighbours.h) hear each one, and the other members one in ten seconds.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "server/core/consensus/register_acceptor.h"
+
+namespace gyre {
+
+// `question` is always this node's open question, or 0. Not thread-safe.
+class ReachSender {
+ public:
+  // `acceptor` must outlive this.
+  explicit ReachSender(const RegisterAcceptor& acceptor) : acceptor_(acceptor) {}
+
+  // Returns true about once a second, when SendToSome is due.
+  bool TakeTurn(Micros now);
+  // Sends to the members that need a new reach, have asked, or must hear the question.
+  void SendToSome(const Turn& turn, OpId question, const std::set<NodeId>& neighbours);
+  void SendTo(const Turn& turn, NodeId node, OpId question);
+
+  // A peer's message with its question, which may be 0. Returns true if the question is new.
+  bool OnQuestion(NodeId from, OpId its_question);
+  void OnPeerLost(NodeId node) { askers_.erase(node); }
+
+ private:
+  static constexpr Micros kEvery = Seconds(1);
+  static constexpr Micros kAllMembersEvery = Seconds(10);
+
+  struct Asker {
+    OpId question = 0;
+    bool waits = false;  // It has asked since the last regular message. An answer may be lost, or change.
+  };
+
+  const RegisterAcceptor& acceptor_;
+  std::map<NodeId, Asker> askers_;
+  uint64_t neighbours_reach_ = 0;  // As last sent to them.
+  uint64_t members_reach_ = 0;
+  Micros next_at_;
+  Micros members_at_;
+};
+
+}  // namespace gyre
