@@ -32,30 +32,30 @@ void RenewLeaseEarly(const Turn& turn, Replica& replica) {
 Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
+      router_(config.first_op),
       replica_(config.limits, headroom_, std::move(clock), config.cuts,
                {config.filling, config.cuts, std::move(config.orphans)}),
       clock_(config.limits.drift_ms),
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_.filter(), clock_.agreed(), restarts_,
                    config.first_op),
-      exchange_(replica_, config.first_op),
-      vetter_(replica_, config.first_op),
-      handoff_(replica_, headroom_, config.first_op),
-      collector_(replica_, config.first_op),
-      movement_ids_(OfKind(OpKind::kMovement, config.first_op)),
-      cleanup_(replica_, exchange_, movement_ids_),
+      exchange_(replica_, router_),
+      vetter_(replica_, router_),
+      handoff_(replica_, headroom_, router_),
+      collector_(replica_, router_),
+      cleanup_(replica_, exchange_, router_),
       heartbeats_({replica_, clock_, exchange_, coordinator_, restarts_, handoff_, cleanup_}, config.cuts,
                   config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
       giving_(headroom_, config.moves.control.bytes_per_second),
-      moved_(replica_, movement_ids_, taking_),
-      refilled_(replica_, movement_ids_, taking_),
-      rebalance_(replica_, exchange_, moved_, movement_ids_, config.moves),
+      moved_(replica_, router_, taking_),
+      refilled_(replica_, router_, taking_),
+      rebalance_(replica_, exchange_, moved_, router_, config.moves),
       refill_(replica_, exchange_, refilled_, config.filling ? config.refill : std::nullopt),
-      voter_recovery_({replica_, acceptor_, coordinator_.proposer(), exchange_, rebalance_}, movement_ids_,
+      voter_recovery_({replica_, acceptor_, coordinator_.proposer(), exchange_, rebalance_}, router_,
                       config.damage_accepted),
       parting_(exchange_.refill()),
-      feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op) {}
+      feed_(replica_, clock_.agreed(), config.limits.watch_bytes, config.self, config.first_op, router_) {}
 
 Turn Node::TurnAt(Now reading, Outbox& out) {
   const Now now = clock_.OnReading(reading);
@@ -131,18 +131,14 @@ void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Mic
 // What one job has found out, and another waits for.
 void Node::PassOnNews(const Turn& turn) {
   NoticeRefilled(turn);
-  if (replica_.has_erased()) NoticeErased(turn);
-  if (moved_.has_news() || refilled_.has_news() || exchange_.has_outcomes()) NoticeMoved(turn);
-}
-
-// A hint that stays is found by the next pass, so the handoff needs no answer.
-void Node::NoticeErased(const Turn& turn) {
-  for (const RowErased& answer : replica_.TakeErased()) {
-    if (answer.cause == RowCause::kCollected) collector_.Erased(turn, answer);
-    if (answer.cause == RowCause::kVetted) vetter_.Erased(answer);
-    if (answer.cause == RowCause::kHandedOver) cleanup_.OnErased(turn, answer);
-    if (answer.cause == RowCause::kCleared) rebalance_.OnErased(turn, answer);
+  if (replica_.has_erased()) {
+    for (const RowErased& answer : replica_.TakeErased()) router_.OwnerOf(answer.op).OnErased(turn, answer);
   }
+  if (!moved_.has_news() && !refilled_.has_news() && !exchange_.has_outcomes()) return;
+  for (const Streams::News& news : moved_.TakeNews()) rebalance_.OnStreamNews(turn, news);
+  for (const Streams::News& news : refilled_.TakeNews()) refill_.StreamMoved(turn, news);
+  for (const RepairOutcome& outcome : exchange_.TakeOutcomes())
+    router_.OwnerOf(outcome.id).OnRepairEnded(turn, outcome);
 }
 
 void Node::NoticeReplies(const Turn& turn, size_t first) {
@@ -165,16 +161,6 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   if (had_rows && !draining_) RenewLeaseEarly(turn, replica_);
   if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
   for (FromPeer& prepare : prepares) StepFromPeer(turn, std::move(prepare));
-}
-
-void Node::NoticeMoved(const Turn& turn) {
-  for (const Streams::News& news : moved_.TakeNews()) rebalance_.OnStreamNews(turn, news);
-  for (const Streams::News& news : refilled_.TakeNews()) refill_.StreamMoved(turn, news);
-  for (const Exchange::Outcome& end : exchange_.TakeOutcomes()) {
-    cleanup_.OnRepairEnded(turn, end);
-    voter_recovery_.OnRepairEnded(turn, end);
-    rebalance_.OnRepairEnded(turn, end);
-  }
 }
 
 absl::Status Node::ServesClients() const {
@@ -304,10 +290,10 @@ void Node::Tick(Now now, Outbox& out) {
   replica_.state().OnTick(turn.now.steady);
   handoff_.SetPaused(replica_.state().awaits_first_heartbeat() ||
                      (replica_.refilling() && !replica_.cuts().known));
-  ForEachJob(*this, [&](auto& job) {
-    job.Tick(turn);
+  for (BackgroundJob* const job : jobs_) {
+    job->Tick(turn);
     PassOnNews(turn);
-  });
+  }
   if (layouts_.view != nullptr) NoticeCleanup(turn);
   coordinator_.SetClockIsOff(clock_.is_off());
   GivePages(turn);
@@ -317,7 +303,7 @@ std::optional<Micros> Node::next_deadline() const {
   std::optional<Micros> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
   next = Earlier(next, feed_.next_deadline());
   if (draining_ || rolled_back()) return next;
-  ForEachJob(*this, [&](const auto& job) { next = Earlier(next, job.next_deadline()); });
+  for (const BackgroundJob* const job : jobs_) next = Earlier(next, job->next_deadline());
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
 }
 
@@ -342,25 +328,19 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
       if (request.page.move) giving_.End(turn.now.steady, CostLimitOf(request.page), read.reply.rows);
       if (request.page.tells_contested) read.reply.contested = acceptor_.Contested(request, read.reply.rows);
       return turn.Send(request.asked_by, request.op, std::move(read.reply));
-    case PageRequest::Use::kExchange:
-      return exchange_.PageRead(turn, request.op, std::move(read.reply));
     case PageRequest::Use::kCompare:
       return exchange_.AnswerRows(turn, std::move(read));
-    case PageRequest::Use::kHandoff:
-      return handoff_.PageRead(turn, request.op, read.reply);
-    case PageRequest::Use::kDrop:
-      cleanup_.OnPageRead(turn, request.op, read.reply);
-      return rebalance_.OnPageRead(turn, request.op, read.reply);
-    case PageRequest::Use::kStream:
-      for (Streams* const streams : {&moved_, &refilled_}) streams->OwnRowsRead(turn, request.op, read.reply);
-      return;
     case PageRequest::Use::kProbe: {
       const bool empty = replica_.probes().EndsEmpty(request.op, read.reply);
       if (KindOf(request.op) == OpKind::kCall) return coordinator_.Probed(turn, request.op, empty);
       return intake_.Probed(turn, request.op, empty);
     }
+    case PageRequest::Use::kExchange:
+    case PageRequest::Use::kHandoff:
     case PageRequest::Use::kCollect:
-      return collector_.PageRead(turn, request.op, read.reply);
+    case PageRequest::Use::kDrop:
+    case PageRequest::Use::kStream:
+      return router_.OwnerOf(request.op).OnPageRead(turn, request.op, read.reply);
   }
 }
 
@@ -419,15 +399,9 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (first) exchange_.Wake(turn);
   if (others) {
     replica_.state().OnReplicasChanged();
-    exchange_.LayoutsChanged(turn);
-    cleanup_.OnReplicasChanged(turn);
-    rebalance_.OnReplicasChanged(turn);
-    heartbeats_.OnReplicasChanged(turn);
+    for (BackgroundJob* const job : jobs_) job->OnReplicasChanged(turn);
   }
-  rebalance_.OnLayoutsChanged(turn);
-  refill_.LayoutsChanged(turn);
-  voter_recovery_.OnLayoutsChanged(turn);
-  parting_.LayoutsChanged(turn);
+  for (BackgroundJob* const job : jobs_) job->OnLayoutsChanged(turn);
   feed_.LayoutsChanged(turn);
   if (others && !first && MayHoldWritesInHints()) replica_.clock().Retire();
   if (others && !first) coordinator_.LayoutsChanged(turn);

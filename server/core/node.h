@@ -1,11 +1,16 @@
 // A Node is the protocol of one node as a value: inputs in, obligations out.
 //
-// It is driven and never drives. It owns no thread, clock, socket or file; the same inputs at the same times
-// always give the same outbox. It sends to itself as it sends to any peer. Only a write that it coordinates
-// goes to its own disk directly. NOT thread-safe: one lane owns it.
+// It only routes. Clients' calls go to the Coordinator, peers' requests to the Replica, and the answers to
+// background requests to their owners (message/request_router.h). Ticks, layouts and changes of links go to
+// every BackgroundJob.
+//
+// It owns no thread, clock, socket or file, so the same inputs at the same times always give the same outbox.
+// It sends to itself as it sends to any peer. Only a write that it coordinates goes to its own disk directly.
+// Not thread-safe: one lane owns it.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
+#include <array>
 #include <memory>
 #include <optional>
 #include <span>
@@ -95,14 +100,6 @@ class Node {
 
   bool rolled_back() const { return replica_.state().rolled_back(); }
 
-  // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
-  static void ForEachJob(auto& node, auto visit) {
-    [&](auto&... job) {
-      (visit(job), ...);
-    }(node.moved_, node.refilled_, node.refill_, node.exchange_, node.vetter_, node.handoff_,
-      node.heartbeats_, node.collector_, node.cleanup_, node.rebalance_, node.voter_recovery_, node.parting_);
-  }
-
   absl::Status ServesClients() const;
   bool OwesOthers() const;
   bool MayHoldWritesInHints() const;
@@ -121,10 +118,8 @@ class Node {
   void StepRowRead(Now now, const Turn& turn, RowRead read);
   void Unreadable(const Turn& turn, Input parked, const absl::Status& status);
   void PassOnNews(const Turn& turn);
-  void NoticeErased(const Turn& turn);
   void NoticeRefilled(const Turn& turn);
   void NoticeCleanup(const Turn& turn);
-  void NoticeMoved(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);
   void GivePages(const Turn& turn);
   bool WorksByOther(const Turn& turn, FromPeer& input);
@@ -136,8 +131,9 @@ class Node {
   Laggards laggards_;
   Links links_;
   Headroom headroom_;
+  RequestRouter router_;
   Replica replica_;
-  PageIntake intake_{replica_};
+  PageIntake intake_{replica_, router_};
   ClusterClock clock_;
   RegisterAcceptor acceptor_;
   Restarts restarts_;
@@ -146,7 +142,6 @@ class Node {
   Vetter vetter_;
   Handoff handoff_;
   Collector collector_;
-  OpSequence movement_ids_;
   RangeCleanup cleanup_;
   HeartbeatJob heartbeats_;
   TransferPace taking_;
@@ -159,6 +154,11 @@ class Node {
   VoterRecovery voter_recovery_;
   PartingRanges parting_;
   ChangeFeed feed_;
+  // The order matters. Anti-entropy cancels its comparisons before the jobs that demand new ones learn of a
+  // layout, and VoterRecovery plans by the tasks of the Rebalance.
+  const std::array<BackgroundJob*, 12> jobs_ = {&moved_,   &refilled_,  &refill_,         &exchange_,
+                                                &vetter_,  &handoff_,   &heartbeats_,     &collector_,
+                                                &cleanup_, &rebalance_, &voter_recovery_, &parting_};
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;

@@ -31,6 +31,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   if (input.layout.epoch > epoch) turn.out.layout_wanted_from = input.from;
   const NodeId from = input.from;
   const OpId op = input.message.op;
+  const bool is_for_call = KindOf(op) == OpKind::kCall;
   if (!Hears(turn, input) || WorksByOther(turn, input)) return;
   std::visit(Overloaded{
                  [&](peer::Forward& forward) {
@@ -54,8 +55,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    feed_.Cancel(turn, {from, op});
                  },
                  [&](peer::ForwardReply& reply) {
-                   if (PollRelay::Owns(op))
-                     return feed_.relay().Answered(turn, from, op, std::move(reply.result));
+                   if (!is_for_call) return router_.OwnerOf(op).OnForwardReply(turn, from, op, reply.result);
                    coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
                  },
                  [&](peer::StoreRow& store) {
@@ -75,8 +75,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                  [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
                  [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
                  [&](peer::FetchReply& reply) {
-                   if (KindOf(op) == OpKind::kExchange)
-                     return vetter_.FetchReply(turn, from, op, std::move(reply));
+                   if (!is_for_call) return router_.OwnerOf(op).OnFetchReply(turn, from, op, reply);
                    coordinator_.FetchReply(turn, from, op, std::move(reply));
                  },
                  [&](peer::FetchPage& page) {
@@ -92,21 +91,17 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    replica_.FetchPage(turn, std::move(input));
                  },
                  [&](peer::FetchPageReply& reply) {
-                   if (KindOf(op) != OpKind::kMovement)
-                     return coordinator_.FetchPageReply(turn, from, op, std::move(reply));
-                   for (Streams* const streams : {&moved_, &refilled_})
-                     streams->PageReply(turn, from, op, reply);
+                   if (!is_for_call) return router_.OwnerOf(op).OnPageReply(turn, from, op, reply);
+                   coordinator_.FetchPageReply(turn, from, op, std::move(reply));
                  },
+                 [&](peer::Ping&) { turn.Send(from, op, peer::Pong{}); },
+                 [&](peer::Pong&) { coordinator_.PingAnswered(turn, from, op); },
                  [&](peer::CompareSums& asked) {
-                   // A ping must not wait for the disk.
-                   if (asked.slices.empty() && SilentPeers::IsPing(op))
-                     return turn.Send(from, op, peer::CompareSumsReply{});
                    turn.out.sum_reads.push_back(
                        {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
                  },
                  [&](peer::CompareSumsReply& reply) {
                    if (Links::IsProbe(op)) return links_.ProbeAnswered(turn.now.steady, from, op);
-                   if (SilentPeers::IsPing(op)) return coordinator_.PingAnswered(turn, from, op);
                    exchange_.SumsReply(turn, from, op, reply);
                  },
                  [&](peer::CompareRows& asked) {
@@ -142,11 +137,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
 void Node::StepPeerUp(const Turn& turn, NodeId node) {
   if (layouts_.GaveUp(node)) return;
   up_.insert(node);
-  exchange_.Wake(turn);  // it may have missed something
   replica_.expected_hints().OnPeerUp(turn);
-  handoff_.PeerUp(turn, node);
-  heartbeats_.OnPeerUp(turn, node);
-  voter_recovery_.OnPeerUp(turn, node);
+  for (BackgroundJob* const job : jobs_) job->OnPeerUp(turn, node);
 }
 
 void Node::StepPeerDown(const Turn& turn, NodeId node) {
@@ -155,14 +147,9 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   if (up_.erase(node) == 0 && !was_stopping) return;
   links_.Broken(node);
   replica_.expected_hints().OnPeerLost(turn, node);
-  heartbeats_.OnPeerLost(node);
   coordinator_.PeerLost(turn, node);
-  exchange_.PeerLost(turn, node);
-  handoff_.PeerLost(node);
-  cleanup_.OnPeerLost(turn, node);
-  for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
+  for (BackgroundJob* const job : jobs_) job->OnPeerLost(turn, node);
   waiting_pages_.PeerLost(node);
-  voter_recovery_.OnPeerLost(turn, node);
   feed_.relay().PeerLost(turn, node);
 }
 
@@ -206,20 +193,10 @@ void Node::StepConfirmations(const Turn& turn, const Confirmations& stored) {
 }
 
 void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply) {
-  switch (KindOf(op)) {
-    case OpKind::kCall:
-      if (coordinator_.proposer().Owns(op))
-        return coordinator_.proposer().Answered(turn, from, fence, op, {.code = reply.code});
-      return coordinator_.StoreReply(turn, from, fence, op, reply);
-    case OpKind::kExchange:
-      return exchange_.StoreReply(turn, from, op, reply);
-    case OpKind::kHandoff:
-      return handoff_.StoreReply(turn, from, op, reply.code);
-    case OpKind::kMovement:
-      if (from != turn.self) return;
-      for (Streams* const streams : {&moved_, &refilled_}) streams->RowsStored(op, reply.code, reply.rows);
-      return intake_.RowsStored(turn, op, reply);
-  }
+  if (KindOf(op) != OpKind::kCall) return router_.OwnerOf(op).OnStoreReply(turn, from, op, reply);
+  if (coordinator_.proposer().Owns(op))
+    return coordinator_.proposer().Answered(turn, from, fence, op, peer::Vote::Of(reply.code));
+  coordinator_.StoreReply(turn, from, fence, op, reply);
 }
 
 // Whether an operation on rows comes from a node that works by other layouts than this one, as far as who

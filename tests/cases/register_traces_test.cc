@@ -73,7 +73,7 @@ TEST_F(RegisterTraces, APageMarksARowThatAllHaveButAPromiseMayUndo) {
 
 TEST_F(RegisterTraces, APageMarksADeleteThatIsNotDecided) {
   Put(a, "old");
-  ASSERT_EQ(Ask(b, {.record = EncodeRegister({}, BallotIn(1))}).code, absl::StatusCode::kOk);
+  ASSERT_EQ(Ask(b, {.record = EncodeRegister({}, BallotIn(1))}).result, peer::VoteResult::kGranted);
   cluster.Run(Millis(5));
   EXPECT_EQ(SettledRows(cluster, b), "k?");
 }
@@ -226,7 +226,7 @@ TEST_F(RegisterTraces, APromiseOutlivesAllStoresThatMadeIt) {
   for (const size_t node : {b, c, a}) {
     LoseStore(node);
     hold = nullptr;
-    EXPECT_EQ(Ask(node, {}).code, peer::Vote::kAbstains);
+    EXPECT_EQ(Ask(node, {}).result, peer::VoteResult::kAbstains);
     ASSERT_TRUE(GetsVote(node));
     Restart(node);
     EXPECT_FALSE(Promises(node, ballot));
@@ -347,7 +347,7 @@ TEST_F(MovingRegisters, APageOfOneLayoutSettlesNothing) {
 TEST_F(MovingRegisters, WhoIsBehindIsRefused) {
   const LayoutMark before = cluster.core(a).mark();
   BeginMove();
-  EXPECT_EQ(Ask(b, {.ballot = BallotIn(1)}, before).code, kWrongLayout);
+  EXPECT_EQ(Ask(b, {.ballot = BallotIn(1)}, before).result, peer::VoteResult::kOtherLayout);
 }
 
 TEST_F(MovingRegisters, ARoundUnderWayBeginsAnew) {
@@ -437,7 +437,7 @@ TEST_F(MovingRegisters, ANewReplicaThatLosesItsStoreHasNoVote) {
   BeginMove(/*paused=*/false);
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).steps().synced; }));
   LoseStore(spare);
-  EXPECT_NE(Ask(spare, {}).code, absl::StatusCode::kOk);
+  EXPECT_NE(Ask(spare, {}).result, peer::VoteResult::kGranted);
   ASSERT_TRUE(cluster.RunUntilMoved() && GetsVote(spare));
   CutOff(a);
   EXPECT_EQ(Get(b), "x");

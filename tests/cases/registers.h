@@ -63,14 +63,14 @@ struct Registers {
                                      {kOwnOp, std::move(asked)}});
     EXPECT_TRUE(cluster.RunUntil([&] { return answer.op == kOwnOp; }));
     const auto* const stored = std::get_if<peer::StoreReply>(&answer.body);
-    return stored == nullptr ? std::get<peer::Vote>(answer.body) : peer::Vote{.code = stored->code};
+    return stored == nullptr ? std::get<peer::Vote>(answer.body) : peer::Vote::Of(stored->code);
   }
   bool Promises(size_t node, uint64_t ballot) {
-    return Ask(node, {.ballot = ballot}).code == absl::StatusCode::kOk;
+    return Ask(node, {.ballot = ballot}).result == peer::VoteResult::kGranted;
   }
   bool Accepts(size_t node, uint64_t ballot, std::string value) {
     const Register state = {.version = FirstVersionOf(ballot), .value = std::move(value)};
-    return Ask(node, {.record = EncodeRegister(state, ballot)}).code == absl::StatusCode::kOk;
+    return Ask(node, {.record = EncodeRegister(state, ballot)}).result == peer::VoteResult::kGranted;
   }
 
   void Release() {

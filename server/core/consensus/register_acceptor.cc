@@ -28,7 +28,6 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
   if (!replica_.state().CanAcceptWrite(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
-  if (asked.record == nullptr && !VotesOn(asked.row_key)) return peer::Vote::kAbstains;
   return absl::StatusCode::kOk;
 }
 
@@ -47,8 +46,10 @@ bool RegisterAcceptor::Shows(const Turn& turn, const peer::FetchPage& page) cons
 void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
   if (const absl::StatusCode code = Check(turn, asked); code != absl::StatusCode::kOk) {
-    return turn.Send(input.from, input.message.op, peer::Vote{.code = code});
+    return turn.Send(input.from, input.message.op, peer::Vote::Of(code));
   }
+  if (asked.record == nullptr && !VotesOn(asked.row_key))
+    return turn.Send(input.from, input.message.op, peer::Vote{.result = peer::VoteResult::kAbstains});
   const RowTable::Entry* const row = replica_.rows().Find(asked.row_key);
   if (row == nullptr) {
     const std::string row_key = asked.row_key;
@@ -72,18 +73,18 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   const auto& asked = std::get<peer::Propose>(input.message.body);
   const auto answer = [&](peer::Vote vote) { turn.Send(input.from, input.message.op, std::move(vote)); };
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
-  if (asked.ballot <= bar) return answer({.code = peer::Vote::kOutbid, .ballot = bar});
+  if (asked.ballot <= bar) return answer({.result = peer::VoteResult::kOutbid, .ballot = bar});
   // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
   const DiskAdmission& disk = replica_.disk();
   const absl::Status& room = asked.room == peer::Room::kPuts ? disk.room() : disk.room_for_deletes();
-  if (absl::IsResourceExhausted(room)) return answer({.code = peer::Vote::kNoRoom});
-  if (!replica_.disk().health().ok()) return answer({.code = replica_.disk().health().code()});
+  if (absl::IsResourceExhausted(room)) return answer({.result = peer::VoteResult::kNoRoom});
+  if (!replica_.disk().health().ok()) return answer(peer::Vote::Of(replica_.disk().health().code()));
   if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
     state_.reach = std::max(state_.reach, asked.ballot + kLease);
     Persist(turn);
   }
   if (asked.ballot > durable_.reach) {
-    if (waiting_.size() >= kWaitingMax) return answer({.code = absl::StatusCode::kResourceExhausted});
+    if (waiting_.size() >= kWaitingMax) return answer(peer::Vote::Of(absl::StatusCode::kResourceExhausted));
     return waiting_.push_back(std::move(input));
   }
   Promise(asked.row_key, asked.ballot);
@@ -98,7 +99,8 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
   const bool has_vote = VotesOn(asked.row_key);
   if (!has_vote || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
-              peer::Vote{.code = has_vote ? peer::Vote::kOutbid : peer::Vote::kAbstains, .ballot = bar});
+              peer::Vote{.result = has_vote ? peer::VoteResult::kOutbid : peer::VoteResult::kAbstains,
+                         .ballot = bar});
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }

@@ -48,13 +48,15 @@ bool AwaitsOldReplicas(const Turn& turn, const ReplicaSet& voters) {
   return acked < majority && up >= majority;  // with fewer up, the round fails before it sends anything
 }
 
-bool MayPass(absl::StatusCode refusal) { return refusal == peer::Vote::kOutbid || refusal == kWrongLayout; }
+bool MayPass(peer::VoteResult refusal) {
+  return refusal == peer::VoteResult::kOutbid || refusal == peer::VoteResult::kOtherLayout;
+}
 
-const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
+const char* WhyNoVote(const Turn& turn, NodeId node, peer::VoteResult result) {
   if (!turn.Up(node)) return " is down";
-  if (code == peer::Vote::kNoRoom) return " has a disk that is full or overloaded";
-  return code == peer::Vote::kAbstains ? " has lost its store and not caught up"
-                                       : " has a disk that is full, overloaded or failing";
+  if (result == peer::VoteResult::kNoRoom) return " has a disk that is full or overloaded";
+  return result == peer::VoteResult::kAbstains ? " has lost its store and not caught up"
+                                               : " has a disk that is full, overloaded or failing";
 }
 
 peer::Room RoomFor(const RegisterCommand& command) {
@@ -196,7 +198,7 @@ void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, const pe
   Quorum& quorum = round.tally.quorum = MajoritiesOf(round.replicas);
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
     const bool spared = (round.spared >> slot & 1) != 0;
-    if (spared) round.tally.codes[static_cast<size_t>(slot)] = absl::StatusCode::kUnavailable;
+    if (spared) round.tally.results[static_cast<size_t>(slot)] = peer::VoteResult::kFailed;
     if (spared || !turn.Up(round.replicas[slot])) quorum.No(slot);
   }
   if (quorum.verdict() == Verdict::kLost) return Lost(turn, round);
@@ -209,7 +211,7 @@ void RegisterProposer::Answered(const Turn& turn, NodeId from, uint64_t fence, O
   const auto round = rounds_.find(op);
   if (round == rounds_.end()) return;
   // It learnt a layout while the row waited for its disk: a new replica may have copied from it before.
-  if (fence != turn.layouts.mark().fence) vote = {.code = kWrongLayout};
+  if (fence != turn.layouts.mark().fence) vote = peer::Vote::Of(kWrongLayout);
   Count(turn, round->second, from, std::move(vote));
 }
 
@@ -220,12 +222,12 @@ void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::
   if (vote.record == nullptr && vote.ballot != 0) vote.record = tally.own;
   round.bar = std::max(round.bar, vote.ballot);
   tally.cut = std::max(tally.cut, vote.cut);
-  tally.codes[static_cast<size_t>(slot)] = vote.code;
+  tally.results[static_cast<size_t>(slot)] = vote.result;
   if (round.stage == Stage::kReading) return CountRead(turn, round, slot, vote);
 
-  if (vote.code != absl::StatusCode::kOk) {
+  if (vote.result != peer::VoteResult::kGranted) {
     if (tally.quorum.No(slot) == Verdict::kLost) return Lost(turn, round);
-    const bool outbid = vote.code == peer::Vote::kOutbid && round.stage == Stage::kPreparing;
+    const bool outbid = vote.result == peer::VoteResult::kOutbid && round.stage == Stage::kPreparing;
     if (outbid) WakeBy(round, turn.now.steady + kStragglers);
     return;
   }
@@ -253,7 +255,8 @@ void RegisterProposer::CountRead(const Turn& turn, Round& round, int slot, const
   Quorum heard = same;
   for (int other = 0; other < round.replicas.size(); ++other) {
     if (tally.quorum.SaidYes(other) && tally.rows[static_cast<size_t>(other)] == vote.ballot) same.Yes(other);
-    if (tally.quorum.Answered(other) && tally.codes[static_cast<size_t>(other)] == absl::StatusCode::kOk &&
+    if (tally.quorum.Answered(other) &&
+        tally.results[static_cast<size_t>(other)] == peer::VoteResult::kGranted &&
         turn.Up(round.replicas[other])) {
       heard.Yes(other);
     }
@@ -360,16 +363,16 @@ void RegisterProposer::Lost(const Turn& turn, Round& round) {
   ++counters_.failed;
   const Tally& tally = round.tally;
   const bool hopeless =
-      tally.quorum.verdict() == Verdict::kLost && std::ranges::none_of(tally.codes, MayPass);
+      tally.quorum.verdict() == Verdict::kLost && std::ranges::none_of(tally.results, MayPass);
   if (++round.failures >= kRefusalsMax && hopeless) {
     std::string why = "a majority of the key's replicas is needed, but";
     for (int slot = 0; slot < round.replicas.size(); ++slot) {
       if (!tally.quorum.Answered(slot) || tally.quorum.SaidYes(slot)) continue;
       const NodeId node = round.replicas[slot];
-      why += " " + ToString(node) + WhyNoVote(turn, node, tally.codes[static_cast<size_t>(slot)]) + ",";
+      why += " " + ToString(node) + WhyNoVote(turn, node, tally.results[static_cast<size_t>(slot)]) + ",";
     }
     why += " see gyre cluster status";
-    if (std::ranges::count(tally.codes, peer::Vote::kNoRoom) > 0)
+    if (std::ranges::count(tally.results, peer::VoteResult::kNoRoom) > 0)
       return RefuseForRoom(turn, round, absl::ResourceExhaustedError(why));
     return GiveUp(round, absl::UnavailableError(why));
   }
@@ -416,7 +419,8 @@ void RegisterProposer::ForEachRound(Visit visit) {
 }
 
 void RegisterProposer::PeerLost(const Turn& turn, NodeId node) {
-  ForEachRound([&](Round& round) { Count(turn, round, node, {.code = absl::StatusCode::kUnavailable}); });
+  ForEachRound(
+      [&](Round& round) { Count(turn, round, node, peer::Vote::Of(absl::StatusCode::kUnavailable)); });
 }
 
 void RegisterProposer::StartOver(const Turn& turn) {

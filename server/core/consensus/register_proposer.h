@@ -59,7 +59,7 @@ class RegisterProposer {
   std::vector<Ended> TakeEnded() { return std::exchange(ended_, {}); }
 
   bool Owns(OpId op) const { return rounds_.contains(op); }
-  // `fence`: of the sender's layouts. A StoreReply is a vote with its code.
+  // `fence`: of the sender's layouts. A StoreReply counts as Vote::Of its code.
   void Answered(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::Vote vote);
   void PeerLost(const Turn& turn, NodeId node);
   // No answer of before counts: the replicas are others, or one has forgotten what it said.
@@ -93,7 +93,7 @@ class RegisterProposer {
     RecordBytes highest;
     uint64_t cut = 0;
     std::array<uint64_t, Quorum::kSlotsMax> rows = {};  // their ballots
-    std::array<absl::StatusCode, Quorum::kSlotsMax> codes = {};
+    std::array<peer::VoteResult, Quorum::kSlotsMax> results = {};
   };
   struct Round {
     std::string row_key;

@@ -44,7 +44,7 @@ void SilentPeers::NoteLateReply(const Turn& turn, NodeId node, Micros patience, 
 void SilentPeers::Ping(const Turn& turn, NodeId node, Peer& peer) {
   peer.pinged_at = turn.now.steady;
   peer.unanswered_since = peer.unanswered_since.value_or(peer.pinged_at);
-  turn.Send(node, PingSentAt(peer.pinged_at), peer::CompareSums{});
+  turn.Send(node, PingSentAt(peer.pinged_at), peer::Ping{});
 }
 
 void SilentPeers::NoteReply(const Turn& turn, NodeId node) {

@@ -5,7 +5,7 @@
 // once. If it does not, it is *silent*, and other replicas coordinate its keys until it answers again. A
 // wrong verdict costs competing Paxos rounds, but never correctness.
 //
-// A ping is an empty comparison of Merkle hashes, which every release answers. Not thread-safe.
+// Not thread-safe.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -18,9 +18,6 @@ namespace gyre {
 
 class SilentPeers {
  public:
-  // Whether a CompareSums with this id, or its reply, is a ping.
-  static bool IsPing(OpId op) { return KindOf(op) == OpKind::kCall; }
-
   // How long a call with `timeout` waits before the ping, and again for the ping's answer.
   static Micros Patience(Micros timeout);
   // To be called each time that a forwarded call has waited for `patience`. The ping also gets the time of

@@ -34,7 +34,7 @@ void Collector::Tick(const Turn& turn) {
     next_at_ = turn.now.steady + kPartlyAgainAfter;
     return;
   }
-  page_op_ = next_op_++;
+  page_op_ = ids_.Next();
   replica_.ReadPage(turn, {.asked_by = turn.self,
                            .op = page_op_,
                            .use = PageRequest::Use::kCollect,
@@ -47,7 +47,7 @@ void Collector::NextKeyspace(const Turn& turn) {
   if (!keyspaces_.empty()) after_ = CollectKeyFloor(keyspaces_.back(), done_before_);
 }
 
-void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
+void Collector::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) {
   if (op != page_op_) return;
   page_op_ = 0;
   if (page.code != absl::StatusCode::kOk) {
@@ -57,7 +57,7 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
   for (const Row& row : page.rows) {
     std::string_view row_key;
     if (!ParseCollectKey(row.row_key, row_key)) continue;
-    const OpId collected = next_op_++;
+    const OpId collected = ids_.Next();
     rows_[collected] = {std::string(row_key), row.row_key};
     replica_.Erase(turn, {RowCause::kCollected, collected, std::string(row_key), replica_.state().version()});
   }
@@ -77,7 +77,7 @@ std::optional<Micros> Collector::next_deadline() const {
   return next_at_;
 }
 
-void Collector::Erased(const Turn& turn, const RowErased& answer) {
+void Collector::OnErased(const Turn& turn, const RowErased& answer) {
   const auto found = rows_.find(answer.op);
   if (found == rows_.end()) return;
   const Due& due = found->second;

@@ -13,19 +13,21 @@
 #include <vector>
 
 #include "server/core/message/message.h"
+#include "server/core/message/request_router.h"
 #include "server/core/message/turn.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
 
-class Collector {
+class Collector final : public BackgroundJob {
  public:
-  Collector(Replica& replica, OpId first_op) : replica_(replica), next_op_(first_op) {}
+  Collector(Replica& replica, RequestRouter& router)
+      : replica_(replica), ids_(router.Register(*this, OpKind::kMovement)) {}
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
-  void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
-  void Erased(const Turn& turn, const RowErased& answer);
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
+  void OnErased(const Turn& turn, const RowErased& answer) override;
   // A commit failed: rows that were collected may still be there.
   void StartOver() { target_ = done_to_ = done_before_ = 0; }
 
@@ -48,7 +50,7 @@ class Collector {
   void NextKeyspace(const Turn& turn);
 
   Replica& replica_;
-  OpId next_op_;
+  OpSequence ids_;
   OpId page_op_ = 0;     // of the page that is being read; 0: none
   uint64_t target_ = 0;  // of the pass under way; 0: none
   uint64_t done_to_ = 0;

@@ -70,7 +70,7 @@ void HeartbeatJob::OnReplicasChanged(const Turn& turn) {
   if (turn.layouts.moving()) sender_.RequestBroadcast();  // A joining node waits for it.
 }
 
-void HeartbeatJob::OnPeerLost(NodeId node) {
+void HeartbeatJob::OnPeerLost(const Turn&, NodeId node) {
   tracker_.OnPeerLost(node);
   parts_.clock.OnPeerLost(node);
 }

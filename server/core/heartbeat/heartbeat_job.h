@@ -9,13 +9,14 @@
 #include "server/core/gc/stable_cut.h"
 #include "server/core/heartbeat/cluster_clock.h"
 #include "server/core/heartbeat/heartbeat_sender.h"
+#include "server/core/message/background_job.h"
 #include "server/core/movement/range_cleanup.h"
 #include "server/core/repair/exchange/exchange.h"
 
 namespace gyre {
 
 // Not thread-safe.
-class HeartbeatJob {
+class HeartbeatJob final : public BackgroundJob {
  public:
   // They must outlive the job.
   struct Parts {
@@ -30,16 +31,16 @@ class HeartbeatJob {
   // `stored` is what the last run left on disk, and `first_op` is as for HeartbeatSender.
   HeartbeatJob(const Parts& parts, const CutMarks& stored, OpId first_op);
 
-  void Tick(const Turn& turn);
-  Micros next_deadline() const { return sender_.next_round_at(); }
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override { return sender_.next_round_at(); }
   // As WatermarkTracker::Admits. Only such a heartbeat may be passed to OnHeartbeat.
   bool Admits(const Turn& turn, uint64_t epoch, const peer::Heartbeat& heartbeat) {
     return tracker_.Admits(turn, epoch, heartbeat.cuts);
   }
   void OnHeartbeat(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat);
-  void OnReplicasChanged(const Turn& turn);
-  void OnPeerUp(const Turn& turn, NodeId node) { sender_.SendTo(turn, node); }
-  void OnPeerLost(NodeId node);
+  void OnReplicasChanged(const Turn& turn) override;
+  void OnPeerUp(const Turn& turn, NodeId node) override { sender_.SendTo(turn, node); }
+  void OnPeerLost(const Turn&, NodeId node) override;
   void OnRefillComplete(const Turn& turn);
   void OnWatermarksCommitted(const CutMarks& marks, bool ok);
   // The notices for `node` have changed.

@@ -34,8 +34,13 @@ struct Ticket {
   }
 };
 
-// The highest two bits of an operation say what it is a part of.
-enum class OpKind : uint8_t { kCall = 0, kExchange, kHandoff, kMovement };
+// The highest two bits of an operation's id. Receivers interpret them, so they are part of the wire format.
+enum class OpKind : uint8_t {
+  kCall = 0,  // A client waits for it. Only such a read is served from a refilled range.
+  kExchange,  // Anti-entropy, and the verification of a disputed row.
+  kHandoff,   // Hints, relayed polls, and the probes of links.h.
+  kMovement,  // Bulk work. Its rows count as streamed (RowCause).
+};
 inline constexpr int kOpKindShift = 62;
 inline OpKind KindOf(OpId op) { return static_cast<OpKind>(op >> kOpKindShift); }
 inline OpId OfKind(OpKind kind, OpId op) { return op | static_cast<OpId>(kind) << kOpKindShift; }
@@ -58,6 +63,9 @@ struct ForwardReply {
   CallResult result;
 };
 struct CancelPoll {};
+// The receiver's event loop answers a ping at once (coordinator/silent_peers.h). Its id must be of kCall.
+struct Ping {};
+struct Pong {};
 struct StoreRow {
   std::string row_key;
   RecordBytes record;
@@ -211,15 +219,28 @@ struct Propose {
   RecordBytes record;
   Room room = Room::kPuts;
 };
+enum class VoteResult : uint8_t {
+  kGranted,
+  kOutbid,       // The voter has promised or accepted a higher ballot.
+  kAbstains,     // It has no vote at present (movement/voter_recovery.h).
+  kNoRoom,       // Its disk lacks Propose::room.
+  kOtherLayout,  // As kWrongLayout.
+  kFailed,
+};
 struct Vote {
-  static constexpr absl::StatusCode kOutbid = absl::StatusCode::kAlreadyExists;
-  static constexpr absl::StatusCode kAbstains = absl::StatusCode::kUnauthenticated;
-  static constexpr absl::StatusCode kNoRoom = absl::StatusCode::kPermissionDenied;  // for Propose::room
-  absl::StatusCode code = absl::StatusCode::kOk;
+  // The vote that the code of a StoreReply, or an error, amounts to.
+  static Vote Of(absl::StatusCode code) {
+    if (code == absl::StatusCode::kOk) return {};
+    if (code == kWrongLayout) return {.result = VoteResult::kOtherLayout};
+    return {.result = VoteResult::kFailed, .error = code};
+  }
+
+  VoteResult result = VoteResult::kGranted;
   uint64_t ballot = 0;  // of its row, 0: none; with kOutbid, what the next has to exceed
   RecordBytes record;   // unless it is known
   uint64_t cut = 0;     // nothing above this was collected
   bool counts = false;  // of a read: it is as good as accepted
+  absl::StatusCode error = absl::StatusCode::kUnknown;  // with kFailed
 };
 // What a node says of its vote (movement/voter_recovery.h).
 struct Reach {
@@ -237,7 +258,8 @@ struct Message {
   std::variant<peer::Forward, peer::ForwardReply, peer::StoreRow, peer::StoreReply, peer::FetchRow,
                peer::FetchReply, peer::FetchPage, peer::FetchPageReply, peer::CompareSums,
                peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::Heartbeat,
-               peer::Propose, peer::Vote, peer::Reach, peer::StorePage, peer::CancelPoll>
+               peer::Propose, peer::Vote, peer::Reach, peer::StorePage, peer::CancelPoll, peer::Ping,
+               peer::Pong>
       body;
 };
 

@@ -11,7 +11,7 @@
 
 namespace gyre {
 
-void PartingRanges::LayoutsChanged(const Turn& turn) {
+void PartingRanges::OnLayoutsChanged(const Turn& turn) {
   if (turn.layouts.reads_other && !refill_.complete() && planned_by_ != turn.view()) Plan(turn);
   Look(turn);
 }

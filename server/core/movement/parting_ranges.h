@@ -16,19 +16,20 @@
 #include <optional>
 #include <vector>
 
+#include "server/core/message/background_job.h"
 #include "server/core/message/turn.h"
 #include "server/core/repair/exchange/refill_progress.h"
 
 namespace gyre {
 
-class PartingRanges {
+class PartingRanges final : public BackgroundJob {
  public:
   // `refill` must outlive this.
   explicit PartingRanges(const RefillProgress& refill) : refill_(refill) {}
 
-  void LayoutsChanged(const Turn& turn);
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void OnLayoutsChanged(const Turn& turn) override;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
   // Whether this node may announce its sync.
   bool checked() const { return checked_; }
 

@@ -87,7 +87,7 @@ void RangeCleanup::NextKeyspace() {
   scanned_to_.clear();
 }
 
-void RangeCleanup::OnPageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
+void RangeCleanup::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) {
   if (stage_ == Stage::kErasing) {
     eraser_.OnPageRead(turn, op, page);
     if (eraser_.done()) FinishRange();
@@ -133,7 +133,7 @@ void RangeCleanup::Offer(const Turn& turn) {
   }
 }
 
-void RangeCleanup::OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome) {
+void RangeCleanup::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) {
   const auto offer = offers_.extract(outcome.id);
   if (offer.empty()) return;
   assert(stage_ == Stage::kOffering);

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "server/core/layout/replica_ranges_cache.h"
+#include "server/core/message/request_router.h"
 #include "server/core/movement/span_eraser.h"
 #include "server/core/repair/exchange/exchange.h"
 
@@ -31,20 +32,20 @@ namespace gyre {
 
 // Invariants: the cleanup is idle during a rebalance. It has a current range exactly while it is offering or
 // erasing, and while it is erasing, no replica of that range is unconfirmed. Not thread-safe.
-class RangeCleanup {
+class RangeCleanup final : public BackgroundJob {
  public:
   // The references must outlive this.
-  RangeCleanup(Replica& replica, Exchange& exchange, OpSequence& ids)
-      : replica_(replica), exchange_(exchange), ids_(ids) {}
+  RangeCleanup(Replica& replica, Exchange& exchange, RequestRouter& router)
+      : replica_(replica), exchange_(exchange), ids_(router.Register(*this, OpKind::kMovement)) {}
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
   // Starts over, or stops if a rebalance has begun.
-  void OnReplicasChanged(const Turn& turn);
-  void OnPeerLost(const Turn& turn, NodeId node);
-  void OnPageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
-  void OnErased(const Turn& turn, const RowErased& answer) { eraser_.OnErased(turn, answer); }
-  void OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome);
+  void OnReplicasChanged(const Turn& turn) override;
+  void OnPeerLost(const Turn& turn, NodeId node) override;
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
+  void OnErased(const Turn& turn, const RowErased& answer) override { eraser_.OnErased(turn, answer); }
+  void OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) override;
 
   // No foreign rows are left, or a rebalance is under way.
   bool done() const { return stage_ == Stage::kIdle; }
@@ -78,7 +79,7 @@ class RangeCleanup {
 
   Replica& replica_;
   Exchange& exchange_;
-  OpSequence& ids_;
+  OpSequence ids_;
   Stage stage_ = Stage::kIdle;
   ErasePace pace_;
   SpanEraser eraser_{RowCause::kHandedOver, replica_, ids_, pace_};

@@ -226,7 +226,7 @@ void RangeFetcher::Compare(const Turn& turn, MoveTask& task, Run& run) {
   run.next_at = turn.now.steady + kRetryAfter;
 }
 
-bool RangeFetcher::OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome) {
+bool RangeFetcher::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) {
   for (auto& [index, run] : runs_) {
     const auto comparison = run.comparisons.extract(outcome.id);
     if (comparison.empty()) continue;

@@ -16,7 +16,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/core/base/op_sequence.h"
+#include "server/core/message/request_router.h"
 #include "server/core/movement/movement_task.h"
 #include "server/core/movement/streams.h"
 #include "server/core/repair/exchange/exchange.h"
@@ -44,7 +44,7 @@ class RangeFetcher {
   std::optional<Micros> next_deadline() const;
   // These return true if the progress of a task has changed.
   bool OnStreamNews(const Turn& turn, const Streams::News& news);
-  bool OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome);
+  bool OnRepairEnded(const Turn& turn, const RepairOutcome& outcome);
   // Replaces the running tasks that are done by further ones. Returns false if none was done.
   bool EndFinishedTasks();
 

@@ -8,10 +8,12 @@
 
 namespace gyre {
 
-Rebalance::Rebalance(Replica& replica, Exchange& exchange, Streams& streams, OpSequence& ids, MoveState saved)
+Rebalance::Rebalance(Replica& replica, Exchange& exchange, Streams& streams, RequestRouter& router,
+                     MoveState saved)
     : replica_(replica),
-      fetcher_(replica, exchange, streams, ids),
-      eraser_(RowCause::kCleared, replica, ids, pace_),
+      ids_(router.Register(*this, OpKind::kMovement)),
+      fetcher_(replica, exchange, streams, ids_),
+      eraser_(RowCause::kCleared, replica, ids_, pace_),
       saved_(std::move(saved)) {}
 
 // This is also called when only the other members' steps have changed.
@@ -112,7 +114,7 @@ void Rebalance::OnStreamNews(const Turn& turn, const Streams::News& news) {
   EndFinishedTasks(turn);
 }
 
-void Rebalance::OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome) {
+void Rebalance::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) {
   if (fetcher_.OnRepairEnded(turn, outcome)) SaveSoon(turn);
 }
 

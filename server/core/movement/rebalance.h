@@ -20,6 +20,7 @@
 #include <optional>
 #include <vector>
 
+#include "server/core/message/request_router.h"
 #include "server/core/movement/range_fetcher.h"
 #include "server/core/movement/span_eraser.h"
 
@@ -27,20 +28,20 @@ namespace gyre {
 
 // Invariant: the ReplicaState has the incoming ranges as clearing in stages 1 to 3, as pending in stages 4 to
 // 6, and as normal in stage 7. Without a rebalance, the node is in stage 7. Not thread-safe.
-class Rebalance {
+class Rebalance final : public BackgroundJob {
  public:
   // `saved` is what the last run left on disk. The references must outlive this.
-  Rebalance(Replica& replica, Exchange& exchange, Streams& streams, OpSequence& ids, MoveState saved);
+  Rebalance(Replica& replica, Exchange& exchange, Streams& streams, RequestRouter& router, MoveState saved);
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
-  void OnReplicasChanged(const Turn&) { eraser_.Reset(); }
-  void OnLayoutsChanged(const Turn& turn);
-  void OnPageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
+  void OnReplicasChanged(const Turn&) override { eraser_.Reset(); }
+  void OnLayoutsChanged(const Turn& turn) override;
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override {
     eraser_.OnPageRead(turn, op, page);
   }
-  void OnErased(const Turn& turn, const RowErased& answer) { eraser_.OnErased(turn, answer); }
-  void OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome);
+  void OnErased(const Turn& turn, const RowErased& answer) override { eraser_.OnErased(turn, answer); }
+  void OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) override;
   void OnStreamNews(const Turn& turn, const Streams::News& news);
   // A batch with Outbox::moves has ended.
   void OnCommitted(const Turn& turn, bool ok);
@@ -98,6 +99,7 @@ class Rebalance {
   void SaveSoon(const Turn& turn);
 
   Replica& replica_;
+  OpSequence ids_;
   Stage stage_ = Stage::kChecking;
   RangeFetcher fetcher_;
   ErasePace pace_;

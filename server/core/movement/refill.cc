@@ -7,7 +7,7 @@
 namespace gyre {
 
 // A saved place is a row key, so it finds its task again although the keyspaces have changed.
-void Refill::LayoutsChanged(const Turn& turn) {
+void Refill::OnLayoutsChanged(const Turn& turn) {
   if (!state_ || view_ == turn.reads()) return;
   const std::shared_ptr<const View> before = std::exchange(view_, turn.reads());
   failed_.clear();

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "server/core/layout/replica_ranges_cache.h"
+#include "server/core/message/background_job.h"
 #include "server/core/message/turn.h"
 #include "server/core/movement/movement_task.h"
 #include "server/core/movement/streams.h"
@@ -23,15 +24,15 @@
 
 namespace gyre {
 
-class Refill {
+class Refill final : public BackgroundJob {
  public:
   // `state`: what the last life left on disk. nullopt: the store was not new, and nothing is streamed.
   Refill(const Replica& replica, Exchange& exchange, Streams& streams, std::optional<MoveState> state)
       : replica_(replica), exchange_(exchange), streams_(streams), state_(std::move(state)) {}
 
-  void LayoutsChanged(const Turn& turn);
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void OnLayoutsChanged(const Turn& turn) override;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
   void StreamMoved(const Turn& turn, const Streams::News& news);
 
   // Rows are on their way. It waits for this node's disk, but never for a replica that is down.

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "server/core/base/op_sequence.h"
 #include "server/core/layout/key_span.h"
+#include "server/core/message/request_router.h"
 #include "server/core/movement/erase_pace.h"
 
 namespace gyre {
@@ -41,7 +41,7 @@ class SpanEraser {
 
   // REQUIRES: !done() && !awaits_disk().
   void ReadNextPage(const Turn& turn);
-  // These ignore ids that are not the eraser's.
+  // These ignore ids that the eraser does not await.
   void OnPageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
   void OnErased(const Turn& turn, const RowErased& answer);
 

@@ -86,7 +86,7 @@ void Streams::Resize(Source& source, Micros took, bool full) const {
   source.page_cost = std::clamp(source.page_cost, TransferPace::kPageCostMin, TransferPace::kPageCostMax);
 }
 
-void Streams::PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply) {
+void Streams::OnPageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply) {
   const auto found = std::ranges::find_if(streams_, [&](const auto& each) {
     return each.second.asked && each.second.asked->op == op && each.second.source == from;
   });
@@ -153,7 +153,7 @@ std::pair<Streams::Id, Streams::Page*> Streams::FindPage(OpId op) {
   return {0, nullptr};
 }
 
-void Streams::OwnRowsRead(const Turn& turn, OpId op, const peer::FetchPageReply& own) {
+void Streams::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& own) {
   if (Page* const page = FindPage(op).second) StorePage(turn, *page, own);
 }
 
@@ -177,16 +177,16 @@ void Streams::StorePage(const Turn& turn, Page& page, const peer::FetchPageReply
   }
 }
 
-void Streams::RowsStored(OpId op, absl::StatusCode code, size_t rows) {
+void Streams::OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
   const auto [id, page] = FindPage(op);
-  if (page == nullptr) return;
-  if (code == absl::StatusCode::kDataLoss) met_own_damage_ = true;
+  if (page == nullptr || from != turn.self) return;
+  if (reply.code == absl::StatusCode::kDataLoss) met_own_damage_ = true;
   // That includes OUT_OF_RANGE: this node has heard of a higher cut since it asked. It does not have the row,
   // and under that cut a missing row counts as deleted. So it must ask again.
-  if (code != absl::StatusCode::kOk)
+  if (reply.code != absl::StatusCode::kOk)
     return Fail(id, replica_.disk().takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
-  assert(page->unconfirmed >= rows);
-  page->unconfirmed -= rows;
+  assert(page->unconfirmed >= reply.rows);
+  page->unconfirmed -= reply.rows;
   if (page->unconfirmed == 0) EndPages(id);
 }
 
@@ -200,7 +200,7 @@ void Streams::EndPages(Id id) {
   if (stream.asked_all && stream.pages.empty()) streams_.erase(id);
 }
 
-void Streams::PeerLost(NodeId node) {
+void Streams::OnPeerLost(const Turn&, NodeId node) {
   sources_.erase(node);
   std::vector<Id> lost;
   for (const auto& [id, stream] : streams_) {

@@ -20,21 +20,21 @@
 #include <vector>
 
 #include "server/core/base/headroom.h"
-#include "server/core/base/op_sequence.h"
 #include "server/core/message/message.h"
+#include "server/core/message/request_router.h"
 #include "server/core/message/turn.h"
 #include "server/core/movement/transfer_pace.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
 
-class Streams {
+class Streams final : public BackgroundJob {
  public:
   static constexpr size_t kAtOnce = 4;  // so many are worth having
   using Id = OpId;
 
-  Streams(Replica& replica, OpSequence& ids, TransferPace& pace)
-      : replica_(replica), ids_(ids), pace_(pace) {}
+  Streams(Replica& replica, RequestRouter& router, TransferPace& pace)
+      : replica_(replica), ids_(router.Register(*this, OpKind::kMovement)), pace_(pace) {}
 
   // The rows behind `after` that are below `end`. Nothing is asked for before AskMore.
   Id Begin(NodeId source, std::string after, std::string end);
@@ -63,15 +63,14 @@ class Streams {
   bool has_news() const { return !news_.empty(); }
   std::vector<News> TakeNews() { return std::exchange(news_, {}); }
 
-  // Each of these ignores an operation that is not its own.
-  void PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply);
-  void OwnRowsRead(const Turn& turn, OpId op, const peer::FetchPageReply& own);
-  void RowsStored(OpId op, absl::StatusCode code, size_t rows);
+  void OnPageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply) override;
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& own) override;
+  void OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) override;
 
   void Committed(const gyre::Committed& batch);
-  void PeerLost(NodeId node);
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void OnPeerLost(const Turn&, NodeId node) override;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
 
   // Since the start; rising.
   uint64_t keys_received() const { return keys_received_; }
@@ -120,7 +119,7 @@ class Streams {
   std::pair<Id, Page*> FindPage(OpId op);
 
   Replica& replica_;
-  OpSequence& ids_;
+  OpSequence ids_;
   TransferPace& pace_;
   std::map<Id, Stream> streams_;
   std::map<NodeId, Source> sources_;  // until its link breaks

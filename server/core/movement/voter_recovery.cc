@@ -199,7 +199,7 @@ bool VoterRecovery::CompareNext(const Turn& turn) {
   return !comparisons_.empty();
 }
 
-void VoterRecovery::OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome) {
+void VoterRecovery::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) {
   if (!comparisons_.contains(outcome.id)) return;
   const NodeId node = comparisons_.extract(outcome.id).mapped().peer;
   const auto place = std::ranges::find(duties_, outcome.id, &RangeDuty::comparison);

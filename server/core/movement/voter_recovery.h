@@ -31,6 +31,7 @@
 
 #include "server/core/consensus/register_acceptor.h"
 #include "server/core/consensus/register_proposer.h"
+#include "server/core/message/request_router.h"
 #include "server/core/movement/reach_sender.h"
 #include "server/core/movement/rebalance.h"
 #include "server/core/movement/vote_quorum.h"
@@ -39,7 +40,7 @@ namespace gyre {
 
 // Invariants: the node has an open question exactly in stages 2 to 4. A range's `compared` voters are all
 // still sources. Not thread-safe.
-class VoterRecovery {
+class VoterRecovery final : public BackgroundJob {
  public:
   // They must outlive this.
   struct Parts {
@@ -51,16 +52,19 @@ class VoterRecovery {
   };
   // `damage_accepted` means that an operator has already accepted the loss of the ranges that have no other
   // replica. It ends when this node has its vote back, so it covers no later loss.
-  VoterRecovery(const Parts& parts, OpSequence& ids, bool damage_accepted)
-      : parts_(parts), ids_(ids), sender_(parts.acceptor), damage_accepted_(damage_accepted) {}
+  VoterRecovery(const Parts& parts, RequestRouter& router, bool damage_accepted)
+      : parts_(parts),
+        ids_(router.Register(*this, OpKind::kMovement)),
+        sender_(parts.acceptor),
+        damage_accepted_(damage_accepted) {}
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
   // REQUIRES: the Rebalance has been told first, because the duties follow from its tasks.
-  void OnLayoutsChanged(const Turn& turn);
-  void OnPeerUp(const Turn& turn, NodeId node);
-  void OnPeerLost(const Turn& turn, NodeId node);
-  void OnRepairEnded(const Turn& turn, const Exchange::Outcome& outcome);
+  void OnLayoutsChanged(const Turn& turn) override;
+  void OnPeerUp(const Turn& turn, NodeId node) override;
+  void OnPeerLost(const Turn& turn, NodeId node) override;
+  void OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) override;
   // `epoch` is that of the sender's newest layout.
   void OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach);
   void OnHeartbeat(NodeId from, uint64_t epoch) { peer_epochs_[from] = epoch; }
@@ -98,7 +102,7 @@ class VoterRecovery {
   bool IsWitness(const Turn& turn, NodeId node) const;
 
   const Parts parts_;
-  OpSequence& ids_;
+  OpSequence ids_;
   ReachSender sender_;
   bool damage_accepted_;
   std::map<NodeId, uint64_t> peer_epochs_;

@@ -60,7 +60,7 @@ void Handoff::ReadNextPage(const Turn& turn) {
 // Reads the hints of `target`, or those of all targets if it is zero.
 void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& cursor) {
   assert(!page_);
-  page_ = {.op = next_op_++, .target = target, .hint_changes = replica_.hints().changes()};
+  page_ = {.op = ids_.Next(), .target = target, .hint_changes = replica_.hints().changes()};
   const std::string after = cursor.empty() ? RowKeyFloor(kHintsKeyspace, target.value) : cursor;
   const std::string end = target ? RowKeyCeiling(kHintsKeyspace, target.value) : std::string(16, '\xff');
   replica_.ReadPage(turn, {.asked_by = turn.self,
@@ -70,7 +70,7 @@ void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& curso
                                     /*skip_damage=*/true}});
 }
 
-void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
+void Handoff::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) {
   if (!page_ || page_->op != op) return;
   const PendingPage request = *std::exchange(page_, std::nullopt);
   if (!request.target) return inventory_.AddPage(turn.now.steady, page, replica_);
@@ -88,7 +88,7 @@ void Handoff::BeginDeliveries(const Turn& turn, NodeId target, HintQueue& queue)
   if (!due || turn.now.steady < *due) return;
   for (size_t i = 0; i < HintWindow::kLoadingMax && queue.delivery_due() && queue.AdmitSend(turn, target);
        ++i) {
-    const OpId op = next_op_++;
+    const OpId op = ids_.Next();
     deliveries_[op] = {.target = target, .row_key = queue.Pop(turn.now.steady), .since = turn.now.steady};
     queue.window().BeginLoading();
     Resume(turn, op);
@@ -150,7 +150,7 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RecordBy
   }
 }
 
-void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code) {
+void Handoff::OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
   const auto found = deliveries_.find(op);
   if (found == deliveries_.end()) return;
   Delivery& delivery = found->second;
@@ -163,9 +163,9 @@ void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCod
 
   // OUT_OF_RANGE says that the record predates the receiver's garbage collection, and may hold a deleted
   // value. The receiver would never accept it, so that counts as an acknowledgement.
-  const bool too_old = code == absl::StatusCode::kOutOfRange;
+  const bool too_old = reply.code == absl::StatusCode::kOutOfRange;
   if (too_old) ++too_old_;
-  if (code != absl::StatusCode::kOk && !too_old) {
+  if (reply.code != absl::StatusCode::kOk && !too_old) {
     queue.window().Shrink();
     queue.BackOff(turn.now.steady);
     return EndDelivery(op);

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "server/core/base/headroom.h"
+#include "server/core/message/request_router.h"
 #include "server/core/repair/hint_inventory.h"
 #include "server/core/repair/hint_queue.h"
 #include "server/core/repair/hint_waiters.h"
@@ -36,27 +37,29 @@ namespace gyre {
 // - At most one page of hints is being read.
 //
 // Not thread-safe.
-class Handoff {
+class Handoff final : public BackgroundJob {
  public:
   // The references must outlive it.
-  Handoff(Replica& replica, Headroom& headroom, OpId first_op)
+  Handoff(Replica& replica, Headroom& headroom, RequestRouter& router)
       : replica_(replica),
         headroom_(headroom),
-        next_op_(OfKind(OpKind::kHandoff, first_op)),
+        ids_(router.Register(*this, OpKind::kHandoff)),
         waiters_(replica) {}
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
   // A node pauses until it has heard the members' stable cut. Its disk may have been restored from a
   // snapshot, and then its hints could bring deleted values back.
   void SetPaused(bool paused) { paused_ = paused; }
-  void PeerUp(const Turn& turn, NodeId node) { Reset(node, HintQueue::ActiveFrom(turn.now.steady)); }
-  void PeerLost(NodeId node) { Reset(node, HintQueue()); }
+  void OnPeerUp(const Turn& turn, NodeId node) override {
+    Reset(node, HintQueue::ActiveFrom(turn.now.steady));
+  }
+  void OnPeerLost(const Turn&, NodeId node) override { Reset(node, HintQueue()); }
 
-  void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
   void Resume(const Turn& turn, OpId op);  // A row that the delivery `op` waits for has been loaded.
   void RowUnreadable(OpId op) { EndDelivery(op); }
-  void StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code);
+  void OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) override;
 
   // See HintWaiters. Tick calls AnswerWaiting, too.
   void Await(const Turn& turn, const AwaitHints& asked) { waiters_.Add(turn, asked); }
@@ -86,7 +89,7 @@ class Handoff {
   struct PendingPage {
     OpId op = 0;
     NodeId target;              // Zero if the page is for the inventory.
-    uint64_t hint_changes = 0;  // Replica::hint_changes when the page was requested.
+    uint64_t hint_changes = 0;  // HintAccounting::changes when the page was requested.
   };
 
   void ReadNextPage(const Turn& turn);
@@ -106,7 +109,7 @@ class Handoff {
 
   Replica& replica_;
   Headroom& headroom_;
-  OpId next_op_;
+  OpSequence ids_;
   HintInventory inventory_;
   HintWaiters waiters_;
   std::map<NodeId, HintQueue> queues_;  // by target

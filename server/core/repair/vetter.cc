@@ -43,11 +43,12 @@ void Vetter::Begin(const Turn& turn, std::string row_key) {
     if (!turn.Up(node)) return;
     begun.awaited.push_back(node);
   }
-  for (const NodeId node : begun.awaited) turn.Send(node, next_op_, peer::FetchRow{.row_key = begun.row_key});
-  cases_.emplace(next_op_++, std::move(begun));
+  const OpId op = ids_.Next();
+  for (const NodeId node : begun.awaited) turn.Send(node, op, peer::FetchRow{.row_key = begun.row_key});
+  cases_.emplace(op, std::move(begun));
 }
 
-void Vetter::FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply reply) {
+void Vetter::OnFetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply& reply) {
   const auto found = cases_.find(op);
   if (found == cases_.end() || std::erase(found->second.awaited, from) == 0) return;
   Case& vetted = found->second;

@@ -13,20 +13,21 @@
 #include <string>
 #include <vector>
 
+#include "server/core/message/request_router.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
 
-class Vetter {
+class Vetter final : public BackgroundJob {
  public:
-  // It is the only part that fetches rows under operations of anti-entropy's kind.
-  Vetter(Replica& replica, OpId first_op)
-      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)) {}
+  // Its ids are of anti-entropy's kind, by which replicas tell its reads from those of clients.
+  Vetter(Replica& replica, RequestRouter& router)
+      : replica_(replica), ids_(router.Register(*this, OpKind::kExchange)) {}
 
-  void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
-  void FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply reply);
-  void Erased(const RowErased& answer) { cases_.erase(answer.op); }
+  void Tick(const Turn& turn) override;
+  std::optional<Micros> next_deadline() const override;
+  void OnFetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply& reply) override;
+  void OnErased(const Turn&, const RowErased& answer) override { cases_.erase(answer.op); }
 
  private:
   static constexpr size_t kCasesMax = 256;
@@ -46,7 +47,7 @@ class Vetter {
   bool Decide(const Turn& turn, OpId op, const Case& vetted);
 
   Replica& replica_;
-  OpId next_op_;
+  OpSequence ids_;
   Micros check_at_;  // DropLost does not run again before.
   std::map<OpId, Case> cases_;
 };

@@ -10,7 +10,7 @@ void PageIntake::Begin(const Turn& turn, FromPeer&& input) {
   constexpr size_t kRowOverhead = 512;  // its entry in the row table, and its commit
   if (bytes_ >= kBytesMax)
     return turn.Send(input.from, input.message.op, peer::StoreReply{absl::StatusCode::kResourceExhausted});
-  const OpId op = next_op_--;
+  const OpId op = ids_.Next();
   Page& page = pages_[op] = {
       {input.from, input.message.op}, input.layout, std::get<peer::StorePage>(std::move(input.message.body))};
   page.unanswered = page.store.rows.size();

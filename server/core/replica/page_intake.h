@@ -7,24 +7,27 @@
 #include <cstdint>
 #include <map>
 
+#include "server/core/message/request_router.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
 
 // A part of its node. Not thread-safe.
-class PageIntake {
+class PageIntake final : public RequestOwner {
  public:
   // While unanswered pages take so much memory, the next is refused. Its sender then owes this node hints.
   static constexpr size_t kBytesMax = 64 << 20;
 
-  explicit PageIntake(Replica& replica) : replica_(replica) {}
+  PageIntake(Replica& replica, RequestRouter& router)
+      : replica_(replica), ids_(router.Register(*this, OpKind::kMovement)) {}
 
   // `input` holds a peer::StorePage.
   void Begin(const Turn& turn, FromPeer&& input);
   // `empty`: as SpanProbes::EndsEmpty says.
   void Probed(const Turn& turn, OpId op, bool empty);
-  // Ignores an `op` that is not its own.
-  void RowsStored(const Turn& turn, OpId op, const peer::StoreReply& reply);
+  void OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) override {
+    if (from == turn.self) RowsStored(turn, op, reply);
+  }
 
  private:
   struct Page {
@@ -36,9 +39,10 @@ class PageIntake {
     absl::StatusCode code = absl::StatusCode::kOk;
   };
 
+  void RowsStored(const Turn& turn, OpId op, const peer::StoreReply& reply);
+
   Replica& replica_;
-  // These never leave the node. They are of OpKind::kMovement, and count down so as not to meet the streams'.
-  OpId next_op_ = UINT64_MAX;
+  OpSequence ids_;  // They never leave the node.
   std::map<OpId, Page> pages_;
   size_t bytes_ = 0;  // of those
 };

@@ -34,12 +34,13 @@ class ChangeFeed {
   static constexpr size_t kReplyBytesMax = 64 << 10;  // the key that reaches this is the last
 
   // `first_op` must differ from that of the node's other process runs. The references must outlive this.
-  ChangeFeed(const Replica& replica, const AgreedClock& clock, size_t bytes_max, NodeId self, OpId first_op)
+  ChangeFeed(const Replica& replica, const AgreedClock& clock, size_t bytes_max, NodeId self, OpId first_op,
+             RequestRouter& router)
       : replica_(replica),
         clock_(clock),
         bytes_max_(bytes_max),
         ids_(self.value ^ first_op),
-        relay_(first_op) {}
+        relay_(router) {}
 
   // Answers `poller` once, by `deadline` at the latest.
   void Ask(const Turn& turn, Poller poller, ChangesCall call, Micros deadline);

@@ -25,7 +25,7 @@ void PollRelay::Begin(const Turn& turn, Ticket ticket, ChangesCall call, Micros 
   if (!turn.Up(node)) return turn.out.replies.push_back({ticket, {.status = NoLinkForPoll(turn, node)}});
   const Micros wait = Millis(std::min(call.wait_ms, ChangesCall::kWaitMsMax));
   const Micros left = std::clamp(deadline - turn.now.steady, Micros{}, wait + kAnswerTime);
-  const OpId op = next_op_++;
+  const OpId op = ids_.Next();
   const Poll& poll = polls_[op] = {ticket, node, turn.now.steady + left};
   by_ticket_[ticket] = op;
   by_deadline_.emplace(poll.deadline, op);
@@ -33,7 +33,7 @@ void PollRelay::Begin(const Turn& turn, Ticket ticket, ChangesCall call, Micros 
   turn.Send(node, op, peer::Forward{std::move(call), Micros{left.value - left.value / 10}});
 }
 
-void PollRelay::Answered(const Turn& turn, NodeId from, OpId op, CallResult result) {
+void PollRelay::OnForwardReply(const Turn& turn, NodeId from, OpId op, CallResult& result) {
   const auto poll = polls_.find(op);
   if (poll == polls_.end() || poll->second.node != from) return;
   if (result.status.ok() && !std::holds_alternative<ChangesResult>(result.result)) return;

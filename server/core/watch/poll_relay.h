@@ -6,22 +6,21 @@
 #include <set>
 #include <utility>
 
-#include "server/core/message/turn.h"
+#include "server/core/message/request_router.h"
 
 namespace gyre {
 
 // The entry has checked the client's permissions, so the peer trusts the poll. Not thread-safe.
-class PollRelay {
+class PollRelay final : public RequestOwner {
  public:
   static constexpr Micros kAnswerTime = Seconds(2);  // How long a peer may take beyond the poll's own wait.
 
-  explicit PollRelay(OpId first_op) : next_op_(OfKind(kKind, first_op)) {}
-  // Whether a ForwardReply belongs here, and not to the coordinator.
-  static bool Owns(OpId op) { return KindOf(op) == kKind; }
+  // The receiver of a poll ignores the kind of its id.
+  explicit PollRelay(RequestRouter& router) : ids_(router.Register(*this, OpKind::kHandoff)) {}
 
   // Sends `call` to the node that it names. Answers `ticket` once, by `deadline` at the latest.
   void Begin(const Turn& turn, Ticket ticket, ChangesCall call, Micros deadline);
-  void Answered(const Turn& turn, NodeId from, OpId op, CallResult result);
+  void OnForwardReply(const Turn& turn, NodeId from, OpId op, CallResult& result) override;
   // These end polls with an error, and free their places at the peers.
   void Cancel(const Turn& turn, Ticket ticket, const absl::Status& why);
   void CancelAll(const Turn& turn, const absl::Status& why);
@@ -32,8 +31,6 @@ class PollRelay {
   size_t size() const { return polls_.size(); }
 
  private:
-  static constexpr OpKind kKind =
-      OpKind::kHandoff;  // All kinds are taken, but the handoff forwards no calls.
   struct Poll {
     Ticket ticket;
     NodeId node;
@@ -43,7 +40,7 @@ class PollRelay {
   void Abandon(const Turn& turn, OpId op, const absl::Status& why);
   void End(const Turn& turn, OpId op, CallResult result);
 
-  OpId next_op_;
+  OpSequence ids_;
   std::map<OpId, Poll> polls_;
   std::map<Ticket, OpId> by_ticket_;
   std::set<std::pair<Micros, OpId>> by_deadline_;

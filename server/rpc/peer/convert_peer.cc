@@ -9,6 +9,7 @@
 
 #include "ring/token.h"
 #include "server/rpc/base/convert_kv.h"
+#include "server/rpc/peer/vote_codes.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -197,6 +198,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     case v1::PeerMessage::kCompareSums: {
       absl::StatusOr<peer::CompareSums> sums = ToCompareSums(from.compare_sums());
       if (!sums.ok()) return sums.status();
+      if (KindOf(message.op) == OpKind::kCall && sums->slices.empty())
+        return Message{message.op, peer::Ping{}};
       message.body = *std::move(sums);
       return message;
     }
@@ -207,6 +210,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
           std::ranges::adjacent_find(reply.unequal(), std::greater_equal<>()) != reply.unequal().end()) {
         return Refused("unequal slices are not in order");
       }
+      if (KindOf(message.op) == OpKind::kCall) return Message{message.op, peer::Pong{}};
       message.body = peer::CompareSumsReply{{reply.unequal().begin(), reply.unequal().end()},
                                             reply.in_doubt(),
                                             reply.filling(),
@@ -270,8 +274,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     }
     case v1::PeerMessage::kVote: {
       v1::Vote& vote = *from.mutable_vote();
-      message.body = peer::Vote{static_cast<absl::StatusCode>(vote.code()), vote.ballot(),
-                                ToRecord(std::move(*vote.mutable_record())), vote.cut(), vote.counts()};
+      const auto code = static_cast<absl::StatusCode>(vote.code());
+      message.body =
+          peer::Vote{VoteResultOf(code), vote.ballot(), ToRecord(std::move(*vote.mutable_record())),
+                     vote.cut(),         vote.counts(), code};
       return message;
     }
     case v1::PeerMessage::kReach: {

@@ -6,6 +6,7 @@
 #include "server/core/base/overloaded.h"
 #include "server/rpc/base/convert_kv.h"
 #include "server/rpc/peer/convert_peer.h"
+#include "server/rpc/peer/vote_codes.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -106,7 +107,7 @@ struct ToWire {
   }
   void operator()(peer::Vote& from) const {
     v1::Vote& vote = *to.mutable_vote();
-    vote.set_code(static_cast<uint32_t>(from.code));
+    vote.set_code(static_cast<uint32_t>(WireCodeOf(from)));
     vote.set_ballot(from.ballot);
     if (from.record) vote.set_record(*from.record);
     vote.set_cut(from.cut);
@@ -134,6 +135,9 @@ struct ToWire {
                           [](ScanCall&) { assert(false); }},    // any node coordinates a scan
                from.call);
   }
+  // On the wire, a ping is an empty comparison of Merkle hashes with the id of a call.
+  void operator()(peer::Ping&) const { to.mutable_compare_sums(); }
+  void operator()(peer::Pong&) const { to.mutable_compare_sums_reply(); }
   void operator()(peer::CancelPoll&) const { to.mutable_cancel_poll(); }
   void operator()(peer::ForwardReply& from) const {
     FromResult(std::move(from.result), *to.mutable_forward_reply()->mutable_reply());

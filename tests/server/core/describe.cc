@@ -173,8 +173,14 @@ std::string Describe(const Message& message) {
                    return (asked.ballot == 0 ? "read " : "prepare " + std::to_string(asked.ballot) + " of ") +
                           DescribeRowKey(asked.row_key);
                  },
+                 [](const peer::Ping&) { return std::string("ping"); },
+                 [](const peer::Pong&) { return std::string("pong"); },
                  [](const peer::Vote& vote) {
-                   return "voted: " + DescribeCode(vote.code) + " " + std::to_string(vote.ballot) +
+                   constexpr const char* kResults[] = {"OK", "outbid", "abstains", "no room", "ABORTED"};
+                   const std::string result = vote.result == peer::VoteResult::kFailed
+                                                  ? DescribeCode(vote.error)
+                                                  : kResults[static_cast<size_t>(vote.result)];
+                   return "voted: " + result + " " + std::to_string(vote.ballot) +
                           (vote.counts ? ", counts" : "");
                  },
                  [](const peer::Reach& said) {

@@ -215,8 +215,9 @@ void RangeComparison::Descend(const peer::Slice& slice) {
 
 OpId RangeComparison::Open(const Turn& turn, Request request) {
   NoteProgress(turn);
-  requests_.emplace(parts_.next_op, std::move(request));
-  return parts_.next_op++;
+  const OpId op = parts_.ids.Next();
+  requests_.emplace(op, std::move(request));
+  return op;
 }
 
 // Returns the request, which now awaits its next step. nullptr: the answer is late, or has come twice.

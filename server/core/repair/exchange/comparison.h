@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/message/request_router.h"
 #include "server/core/repair/exchange/damaged_sources.h"
 #include "server/core/repair/exchange/row_partner.h"
 #include "server/core/repair/exchange/suspect_leaves.h"
@@ -39,7 +40,7 @@ class RangeComparison {
     RowPartner& partner;
     DamagedSources& damaged;
     ExchangeCounters& counters;
-    OpId& next_op;
+    OpSequence& ids;
   };
   // What is known of the range already.
   struct Start {

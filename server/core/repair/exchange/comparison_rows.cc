@@ -269,8 +269,9 @@ void RangeComparison::SendRow(const Turn& turn, OpId request, const std::string&
 void RangeComparison::Store(const Turn& turn, SentRow sent, peer::StoreRow row) {
   ++requests_.at(sent.request).unconfirmed;
   moved_bytes_ += row.record->size();
-  unconfirmed_[parts_.next_op] = sent;
-  turn.Send(sent.to, parts_.next_op++, std::move(row));
+  const OpId op = parts_.ids.Next();
+  unconfirmed_[op] = sent;
+  turn.Send(sent.to, op, std::move(row));
 }
 
 }  // namespace gyre

@@ -11,7 +11,7 @@ void Exchange::RepairNow(const Turn& turn, const gyre::RepairNow& request) {
     return operators_.AwaitRound(turn, request);
   }
   if (!operators_.AdmitsRange(turn, request)) return;
-  operators_.AddRange(request, next_op_++, rounds_.Shared(turn));
+  operators_.AddRange(request, ids_.Next(), rounds_.Shared(turn));
   BeginNext(turn);
 }
 
@@ -30,7 +30,7 @@ void Exchange::Cancel(bool give_only) {
   std::erase_if(demanded_, [&](const RepairTask& task) { return task.give_only == give_only; });
 }
 
-void Exchange::LayoutsChanged(const Turn& turn) {
+void Exchange::OnReplicasChanged(const Turn& turn) {
   comparison_.reset();
   demanded_.clear();
   quick_.Clear();
@@ -56,7 +56,7 @@ void Exchange::Tick(const Turn& turn) {
   if (comparison_) comparison_->Tick(turn);
   quick_.ForEach([&](RangeComparison& each) { each.Tick(turn); });
   NoticeEnds(turn);
-  if (!rounds_.BeginIfDue(turn, next_op_)) return;
+  if (!rounds_.BeginIfDue(turn, ids_)) return;
   operators_.RoundBegun();
   NoticeEnds(turn);
 }
@@ -88,7 +88,7 @@ void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   NoticeEnds(turn);
 }
 
-void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
+void Exchange::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) {
   if (RangeComparison* const comparison = ComparisonOf(op)) comparison->PageRead(turn, op, std::move(page));
   NoticeEnds(turn);
 }
@@ -98,12 +98,12 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   NoticeEnds(turn);
 }
 
-void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
+void Exchange::OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
   if (RangeComparison* const comparison = ComparisonOf(op)) comparison->StoreReply(turn, from, op, reply);
   NoticeEnds(turn);
 }
 
-void Exchange::PeerLost(const Turn& turn, NodeId node) {
+void Exchange::OnPeerLost(const Turn& turn, NodeId node) {
   damaged_.PeerLost(node);
   quick_.ForEach([&](RangeComparison& each) {
     if (each.task().peer == node) each.Abandon();

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/message/request_router.h"
 #include "server/core/repair/exchange/comparison.h"
 #include "server/core/repair/exchange/operator_requests.h"
 #include "server/core/repair/exchange/quick_comparisons.h"
@@ -24,26 +25,26 @@
 
 namespace gyre {
 
-class Exchange {
+class Exchange final : public BackgroundJob {
  public:
   // `replica` must outlive this.
-  Exchange(const Replica& replica, OpId first_op)
-      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)) {}
+  Exchange(const Replica& replica, RequestRouter& router)
+      : replica_(replica), ids_(router.Register(*this, OpKind::kExchange)) {}
 
   // Starts a round soon, in which everything is compared.
   void Wake(const Turn& turn) { rounds_.Wake(turn); }
   void RepairNow(const Turn& turn, const gyre::RepairNow& request);
-  void Tick(const Turn& turn);
+  void Tick(const Turn& turn) override;
   // The part of Tick that answers operators whose time is up.
   void EndWaits(const Turn& turn) { operators_.Expire(turn); }
-  std::optional<Micros> next_deadline() const;
+  std::optional<Micros> next_deadline() const override;
 
   // The answers to this node's requests.
   void SumsRead(const Turn& turn, gyre::SumsRead read);
-  void PageRead(const Turn& turn, OpId op, peer::FetchPageReply page);
+  void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
   void SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply);
   void RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply);
-  void StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply);
+  void OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) override;
   // A peer sends back what it holds beyond a row that it was sent. False: no comparison waits for that.
   bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row) {
     RangeComparison* const comparison = row.returned_for == 0 ? nullptr : ComparisonOf(row.returned_for);
@@ -53,7 +54,8 @@ class Exchange {
   void RowArrived(const Turn& turn, NodeId from, const std::string& row_key) {
     partner_.Arrived(turn, from, row_key);
   }
-  void PeerLost(const Turn& turn, NodeId node);
+  void OnPeerUp(const Turn& turn, NodeId) override { Wake(turn); }  // It may have missed something.
+  void OnPeerLost(const Turn& turn, NodeId node) override;
 
   // A peer's request, once this node's own hashes or rows have been read.
   void AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
@@ -64,21 +66,16 @@ class Exchange {
   // The replicas have changed, so earlier rounds prove nothing. All comparisons end, because a node that has
   // left would keep the rows that it is still sent. Repairs on demand get no outcome, and must be asked
   // again.
-  void LayoutsChanged(const Turn& turn);
+  void OnReplicasChanged(const Turn& turn) override;
 
-  // Demands a repair, which then has one Outcome. After a failure the caller must pause before it asks
+  // Demands a repair, which then has one RepairOutcome. After a failure the caller must pause before it asks
   // again. Otherwise a refill on this node would get only one range compared for each attempt.
   // REQUIRES: task.on_demand().
   void Ask(const Turn& turn, const RepairTask& task);
   // Drops the demands of that kind that have not begun.
   void Cancel(bool give_only);
-  struct Outcome {
-    OpId id = 0;
-    bool ok = false;          // Each difference is repaired, on disk.
-    bool unreadable = false;  // It has failed only because the peer cannot read some leaves.
-  };
   bool has_outcomes() const { return !outcomes_.empty(); }
-  std::vector<Outcome> TakeOutcomes() { return std::exchange(outcomes_, {}); }
+  std::vector<RepairOutcome> TakeOutcomes() { return std::exchange(outcomes_, {}); }
 
   // While rows arrive in bulk (movement/refill.h), rounds compare nothing, and peers are asked not to.
   void SetStreamedTo(const Turn& turn, bool streamed_to);
@@ -102,7 +99,7 @@ class Exchange {
   bool BeginForOperator(const Turn& turn);
   bool BeginForRound(const Turn& turn);
   void BeginWhole(const Turn& turn, const RepairTask& task);
-  RangeComparison::Parts parts() { return {replica_, partner_, damaged_, counters_, next_op_}; }
+  RangeComparison::Parts parts() { return {replica_, partner_, damaged_, counters_, ids_}; }
   RangeComparison* ComparisonOf(OpId op);
   void NoticeEnds(const Turn& turn);
   void SurveyEnded(const Turn& turn);
@@ -110,7 +107,7 @@ class Exchange {
   void Report(const Turn& turn, const RepairTask& task, const RepairResult& result);
 
   const Replica& replica_;
-  OpId next_op_;
+  OpSequence ids_;
   ExchangeCounters counters_;
   RowPartner partner_;
   DamagedSources damaged_;
@@ -119,7 +116,7 @@ class Exchange {
   RepairResponder responder_{replica_, partner_, counters_};
   OperatorRequests operators_;
   std::deque<RepairTask> demanded_;
-  std::vector<Outcome> outcomes_;
+  std::vector<RepairOutcome> outcomes_;
   std::optional<RangeComparison> comparison_;
   QuickComparisons quick_{parts()};
   bool operator_was_last_ = false;

@@ -67,7 +67,7 @@ bool RepairRounds::StaysInRegion(const Turn& turn, const std::vector<RepairTask>
   return rounds_in_region_ > 0;
 }
 
-bool RepairRounds::BeginIfDue(const Turn& turn, OpId& next_op) {
+bool RepairRounds::BeginIfDue(const Turn& turn, OpSequence& ids) {
   if (running_ || turn.now.steady < round_at_) return false;
   if (turn.view() == nullptr) {
     round_at_ = turn.now.steady + kRoundEvery;  // The first layout calls Wake.
@@ -90,7 +90,7 @@ bool RepairRounds::BeginIfDue(const Turn& turn, OpId& next_op) {
       proves_ = 0;  // it is not compared, and stays as it was found last
     }
   }
-  survey_.emplace(turn, std::move(ranges), next_op);
+  survey_.emplace(turn, std::move(ranges), ids);
   return true;
 }
 

@@ -32,8 +32,8 @@ class RepairRounds {
 
   // Makes the next round begin soon.
   void Wake(const Turn& turn);
-  // Begins a round if one is due, and returns whether it has. `next_op` must outlive this.
-  bool BeginIfDue(const Turn& turn, OpId& next_op);
+  // Begins a round if one is due, and returns whether it has. `ids` must outlive this.
+  bool BeginIfDue(const Turn& turn, OpSequence& ids);
   std::optional<Micros> next_round_at() const { return running_ ? std::nullopt : std::optional(round_at_); }
   // nullptr unless a survey is under way.
   RangeSurvey* survey() { return survey_ ? &*survey_ : nullptr; }

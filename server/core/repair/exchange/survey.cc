@@ -8,8 +8,8 @@
 
 namespace gyre {
 
-RangeSurvey::RangeSurvey(const Turn& turn, std::vector<Range> ranges, OpId& next_op)
-    : next_op_(next_op), ranges_(std::move(ranges)), differences_(ranges_.size()) {
+RangeSurvey::RangeSurvey(const Turn& turn, std::vector<Range> ranges, OpSequence& ids)
+    : ids_(ids), ranges_(std::move(ranges)), differences_(ranges_.size()) {
   for (size_t i = 0; i < ranges_.size(); ++i) waiting_[ranges_[i].peer].push_back({i, ranges_[i].whole});
   Ask(turn);
 }
@@ -22,7 +22,7 @@ void RangeSurvey::Ask(const Turn& turn) {
     const auto peer_of = [](const auto& each) { return each.second.peer; };
     if (parts.empty() || std::ranges::count(questions_, node, peer_of) > 0) continue;
     Question question = {.peer = node, .asked_at = turn.now.steady, .check_at = turn.now.steady + kPatience};
-    SumRequest request = {.asked_by = turn.self, .op = next_op_++};
+    SumRequest request = {.asked_by = turn.self, .op = ids_.Next()};
     for (; !parts.empty() && request.slices.size() < peer::CompareSums::kSlicesMax; parts.pop_front()) {
       if (!IsOpen(parts.front().range)) continue;
       question.parts.push_back(parts.front());

@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "server/core/message/request_router.h"
 #include "server/core/message/turn.h"
 
 namespace gyre {
@@ -41,8 +42,8 @@ class RangeSurvey {
     bool failed = false;  // nothing is known of it
   };
 
-  // `next_op` names the questions, and must outlive this.
-  RangeSurvey(const Turn& turn, std::vector<Range> ranges, OpId& next_op);
+  // `ids` names the questions, and must outlive this.
+  RangeSurvey(const Turn& turn, std::vector<Range> ranges, OpSequence& ids);
 
   bool Owns(OpId op) const { return questions_.contains(op); }
   // These two require Owns. Returns how many sums were sent to the peer.
@@ -81,7 +82,7 @@ class RangeSurvey {
   bool IsOpen(size_t range) const { return differences_[range] <= kDifferencesMax; }
   void Fail(NodeId node);
 
-  OpId& next_op_;
+  OpSequence& ids_;
   std::vector<Range> ranges_;
   std::vector<int> differences_;  // by range
   std::map<NodeId, std::deque<Part>> waiting_;

@@ -84,7 +84,8 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
 }
 
 TEST_F(ChangeFeedTest, AValueThatARefillDropsIsListedAlsoAfterItsEnd) {
-  ChangeFeed feed(node->replica(), node->clock(), limits.watch_bytes, kA, kOp);
+  RequestRouter router(kOp);
+  ChangeFeed feed(node->replica(), node->clock(), limits.watch_bytes, kA, kOp, router);
   TurnOfA of_a;
   feed.Ask(of_a.turn, {.id = 1}, {}, Seconds(2));
   Committed batch;
