@@ -36,7 +36,7 @@ inline constexpr Feature kServing = {kOwnLevel - 1, "a cluster with nodes of thi
 
 // A node that gets no link still takes part in gossip, so nodes check the next two features.
 
-// An older new replica begins rounds before the old replicas know its layout (movement/catch_up.h).
+// An older new replica begins rounds before the old replicas know its layout (voter_recovery.h).
 inline constexpr Feature kVotesByRange = {4, "a vote without an answer from every member needs",
                                           "Upgrade it"};
 

@@ -1,16 +1,19 @@
 // Keeps this node's watermarks on disk (CutMarks).
 //
-// A promise may be reported only once it is durable, but the disk works in batches, which may be joined or
-// may fail. So there are two copies: `requested` is what was last handed to the disk, and `durable` is what
-// the disk has confirmed. Each save writes all of `requested`, and so repairs an earlier failure.
+// A timestamp may be reported as confirmed only once that is durable, but the disk works in batches, which
+// may be joined or may fail. So there are two copies: `requested` is what was last handed to the disk, and
+// `durable` is what the disk has written. Each save writes all of `requested`, and so repairs an earlier
+// failure.
 //
-// Besides `confirmed`, the cut and the GC watermark, the disk holds two marks that matter after a restart:
+// Besides the confirmed timestamp, the cut and the GC watermark, the disk holds two marks that matter after a
+// restart:
 //
-//   - The *excused* cut. While a node joins, refills or copies ranges, the GC watermark may be above its own
-//     cut. It saves how far, so that it does not later take its store for an older copy.
-//   - The *vouched* cut. No row on this disk holds a value that was deleted up to it. While leftover rows are
-//     trusted it follows the stable cut, which waits for their handover. If it is behind at a start, they are
-//     suspect.
+//   - The *excused* cut. A GC watermark above a member's own cut normally shows that its disk is an older
+//     copy. But that is harmless if the node has joined, refilled or copied ranges since. So during those it
+//     saves the highest timestamp that it hears of, and only a watermark above that mark counts.
+//   - The *vouched* cut. No row on this disk holds a value that was deleted up to it. It rises with the
+//     stable cut while leftover rows are trusted (replica_state.h). If a start finds it below the cut or the
+//     GC watermark, they are suspect.
 #pragma once
 
 #include <algorithm>

@@ -20,8 +20,9 @@ using CutStage = uint64_t peer::CutReport::*;
 class MemberReports {
  public:
   struct Entry {
-    OpId op = 0;         // Of the heartbeat.
-    uint64_t fence = 0;  // Of the sender's layout. An exchange under another fence was with other replicas.
+    OpId op = 0;  // Of the heartbeat.
+    uint64_t fence =
+        0;  // The sender's Layout::fence. Under another fence, it has exchanged with other replicas.
     peer::CutReport cuts = {};
     uint64_t wall_ms = 0;
   };
@@ -45,7 +46,7 @@ class MemberReports {
   uint64_t CutOfCompleteReplicas(const Turn& turn) const;
 
   // Whether the reports show what this node may have confirmed with a lost store. One complete member
-  // suffices, because no cut that rests on the lost promise is above what that member has confirmed.
+  // suffices, because every cut needed that member's confirmation, too.
   bool ShowLostPromises(const Turn& turn) const;
   // Whether they show how far the cut had advanced before this rebalance. Any old member knows that, unless
   // it is refilling. REQUIRES: turn.layouts.moving().

@@ -1,6 +1,7 @@
 // The first stage of the stable cut. By announcing `ready` T, a node says two things.
 //
-// T has passed. The cut erases expired values and never falls, so it must not follow a clock that is ahead.
+// T has passed. The cut erases expired values and a member never takes it back, so it must not follow a clock
+// that is ahead.
 //
 // Each write that this node has stamped up to T has reached a replica, or has failed. A restore stamps its
 // values just above what members have confirmed, and must be able to find all older writes on the replicas

@@ -7,17 +7,17 @@
 //
 //   1. ready      My clock has passed T, and my writes up to T have reached a replica (readiness.h).
 //   2. confirmed  I have promised on disk to assign only timestamps above T, and to store no hint with a
-//   value
-//                 from T or earlier. My earlier operations have ended, and I hold no data hints.
+//                 value from T or earlier. My earlier operations have ended, and I hold no hints with values
+//                 (*data hints*).
 //   3. exchanged  Since all members confirmed T, I have run anti-entropy with the replicas whose ids are
-//   above
-//                 mine, and repaired every difference.
-//   4. cut        T is my stable cut, and it is on disk.
+//                 above mine, and repaired every difference.
+//   4. cut        I have saved on disk that all members have exchanged for T. I now *hold* the cut T.
 //
 // After stage 2, no new write at or below T can appear. After stage 3, all replicas agree on those writes.
 // The lowest cut of all members is the *GC watermark*, and collector.h erases the tombstones up to it. A copy
 // that was still in the network is refused when it arrives (replica/merge_policy.h), and a disk that was
-// restored from a snapshot is detected (RollbackCheck in replica/replica_state.h).
+// restored from a snapshot is detected (RollbackCheck in replica/replica_state.h). docs/design/deletes.md
+// lists the limits, such as the loss of every replica that has seen the delete.
 //
 // There is no leader, and one member that is down holds the cut back until it returns or is declared dead.
 // Nobody confirms during a rebalance, or while a former member may hold the only copy of a write. Below the

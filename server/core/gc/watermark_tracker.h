@@ -1,15 +1,14 @@
-// Applies the members' reports to this node's replica.
+// Learns from the heartbeats of other members how far the stable cut has advanced, and updates this node's
+// watermarks and ReplicaState.
 //
-// stable_cut.h describes a member that takes part in every round. A node that starts, joins or refills has
-// missed rounds, and learns from the reports where the others are:
+// Every node learns the GC watermark that way. But a node that starts, joins or refills has missed some of
+// the stages of stable_cut.h, and needs to know more:
 //
-//   - After a start, whether its disk is an older copy (Admits).
-//   - After the loss of its store, or when it joins, above which timestamp it must write
-//   (LearnTimestampFloor).
-//   - When it joins again, whether the cut has advanced without it, so that its leftover rows are suspect.
-//   - When it has copied rows, which cut its sources hold. It takes that cut over (CutOfSources).
-//
-// Every node also learns the GC watermark here.
+//   - After a start: is its disk an older copy? Admits checks that.
+//   - After the loss of its store, or when it joins: which timestamps have the members confirmed? It must
+//     write above them (LearnTimestampFloor).
+//   - When it joins again: has the cut advanced without it? Then its leftover rows are suspect.
+//   - When it has copied rows: which cut do its sources hold? It takes that cut over (CutOfSources).
 #pragma once
 
 #include "server/core/gc/durable_watermarks.h"
@@ -47,7 +46,8 @@ class WatermarkTracker {
   // The cut that this node's copied rows are good for. The sources may have left or be down by now, but each
   // of them has held the GC watermark.
   uint64_t CutOfSources(const Turn& turn) const;
-  // A joining node must not finish its rebalance before this, or a restart would find it an older copy.
+  // Whether a joining node has saved its excused cut (durable_watermarks.h). It must not report its sync
+  // before. After a restart as a member, it would otherwise take its low cut for the sign of an older copy.
   bool excuse_is_durable() const;
   bool is_member() const { return state_.role() != MemberRole::kNonMember; }
 

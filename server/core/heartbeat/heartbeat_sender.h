@@ -6,7 +6,8 @@
 //
 // The node works in *rounds*, at least once a second. A round computes a new CutReport (heartbeat_job.h), and
 // FinishRound broadcasts it if a heartbeat is due. Between rounds, SendTo repeats the last broadcast report
-// to a single peer, with a fresh clock sample and fresh notices.
+// to a single peer, with a fresh clock sample, and the current notices about a shutdown or hints
+// (peer::Notices).
 #pragma once
 
 #include <algorithm>

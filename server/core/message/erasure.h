@@ -22,7 +22,7 @@ enum class RowCause : uint8_t {
   kDelivered,   // a hint that was delivered, or is obsolete (handoff.h)
   kHandedOver,  // a row that has moved, and that each replica has confirmed or refused (range_cleanup.h)
   kCleared,     // a row from an earlier layout, before this node fetches its range (rebalance.h)
-  kVetted,      // old values of a store that refills, which all full replicas lack (vetter.h)
+  kVetted,      // old values of an incomplete replica, which all complete ones lack (vetter.h)
 };
 inline bool Erases(RowCause cause) { return cause >= RowCause::kCollected; }
 

@@ -1,17 +1,16 @@
 // Erases the rows that a rebalance has moved away, but only after their new replicas have them.
 //
 // Suppose that `cart` has moved from C to D. D has copied it, but C may still hold the last copy: D may have
-// lost its disk since, or a late write may have reached only C. So C erases nothing until the old layout has
-// retired, and three more seconds have passed for all coordinators to learn that. From then on it refuses
-// writes to ranges that are not its own, and handles one such range at a time:
+// lost its disk since, or a late write may have reached only C. So C erases nothing until the rebalance has
+// ended, and three more seconds have passed for all coordinators to learn that. From then on it refuses
+// writes to *foreign* ranges, of which it is no replica, and handles one of those at a time:
 //
-//   1. Scanning  finds the next range in which C has a row, but of which it is no replica.
+//   1. Scanning  finds the next foreign range in which C has a row.
 //   2. Offering  compares that range with each of its replicas, and sends the rows that they lack. A replica
-//                confirms only if its store is complete, and it has every row on disk or has refused it as
-//                outdated (replica/merge_policy.h).
+//                confirms once it has every row on disk, or has refused it as outdated
+//                (replica/merge_policy.h). One in StoreState::kRefilling does not confirm.
 //   3. Erasing   begins when all replicas have confirmed, except those declared dead. If all are declared
-//   dead,
-//                the rows wait for the next layout.
+//                dead, the rows wait for the next layout.
 //
 // A replica whose link breaks may return without its disk. Its confirmation then no longer counts, and C goes
 // back to offering. The stable cut waits for the cleanup, so that the offered rows are not outdated.

@@ -1,15 +1,15 @@
-// Copies the ranges that a rebalance gives this node. Each MoveTask is one range.
+// Copies the ranges that a rebalance gives this node. Each MoveTask is one range, and has up to two steps:
 //
-// Suppose that D takes the place of C. Once fetching may begin, every write needs a quorum of the new
-// replicas, too (rebalance.h). So D lacks only the earlier writes that C has acknowledged, and one pass over
-// C's rows finds them. C is then the *giver*, and the task has one step:
+//   1. Fetch    streams the range from one old replica (streams.h).
+//   2. Compare  runs anti-entropy with the other old replicas, because one replica alone may lack writes.
 //
-//   1. Fetch streams the range from the giver (streams.h), or else from the nearest old replica that is up.
-//   2. Compare runs anti-entropy with the other old replicas. That is needed unless all rows came from a
-//   giver.
+// Usually the first step suffices. Suppose that D takes the place of C. Once fetching may begin, every write
+// needs a quorum of the new replicas, too (rebalance.h). So D must get only the earlier writes that C has
+// acknowledged, and one pass over C's rows finds them. C is then the *giver*.
 //
-// There is no giver if C is down, is refilling or has not acknowledged the layout. Nor is there one if the
-// replication factor falls, or the regions of a keyspace change. Replicas that stay then compare, too.
+// There is no giver if C is down, is refilling or has not reported that it is ready. D then fetches from the
+// nearest old replica that is up, and compares. Nor is there a giver if the replication factor falls, or the
+// regions of a keyspace change. Replicas that stay then compare, too.
 #pragma once
 
 #include <map>

@@ -1,17 +1,19 @@
-// This node's part in a rebalance: it obtains the ranges that the newest layout gives it.
+// This node's part in a rebalance: it obtains the ranges that the newest layout gives it, its *incoming*
+// ranges.
 //
 // During a rebalance two layouts are active (layout/layouts.h). Reads use the old one, and writes need a
-// quorum in both. Each node reports two steps to the others, *ready* and *synced*. Reads switch to the new
-// layout when the nodes have synced. Then the old layout retires, and range_cleanup.h erases what has moved
-// away.
+// quorum in both. Each node reports two steps to the others: that it is *ready* (its *ack*), and that it has
+// *synced*. Reads switch to the new layout when the nodes have synced. Then the rebalance ends, and
+// range_cleanup.h erases what has moved away.
 //
-//   1. Checking           A node that joins again waits to hear whether its leftover rows are suspect.
+//   1. Checking           A node that joins again waits to hear whether its leftover rows are suspect
+//                         (replica/replica_state.h).
 //   2. Clearing           If they are, it erases them in its incoming ranges, or everywhere if it joins. They
 //                         may hold deleted values. Trusted rows stay, because they may be the last copies,
 //                         and so do all rows of orphaned ranges (replica/orphans.h).
 //   3. Saving readiness   It saves that the clearing is over, so that a restart does not erase new writes.
-//   4. Awaiting acks      It is ready, and accepts writes in those ranges. It waits until enough members are
-//                         ready, too, because only then does every new write reach the new replicas.
+//   4. Awaiting acks      It is ready, and accepts writes in those ranges. It waits until so many members are
+//                         ready that no write can reach a quorum under the old layout alone.
 //   5. Fetching           It copies the ranges (range_fetcher.h), and saves its progress as it goes.
 //   6. Saving completion  It saves that all ranges are here.
 //   7. Synced             The ranges are complete, and it can serve reads from them.

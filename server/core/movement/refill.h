@@ -2,7 +2,7 @@
 //
 // Anti-entropy would list and compare what is all missing anyway. So each range that this node shares is
 // streamed once, in pieces, from several replicas at a time. That proves nothing: the node is full only when
-// it has compared with every replica (repair/exchange/exchange.h). So a piece that nobody can give is simply
+// it has compared with the other replicas (StoreState::kRefilling). So a piece that nobody can give is simply
 // left to that comparison, and progress that is lost only costs time.
 //
 // A value driven by its node.

@@ -2,23 +2,22 @@
 // it.
 //
 // Paxos assumes that a voter remembers its promises and the values that it has accepted. A node without that
-// memory could complete a majority that overlooks a decided value. So it abstains until it has the rows and
-// the promises of enough other voters (vote_quorum.h):
+// memory could complete a majority that overlooks a decided value. So it abstains, although it still
+// coordinates calls, until it has the rows and the promises of enough other voters (vote_quorum.h):
 //
 //   1. Waiting    The refill or the rebalance first copies the bulk of the rows, which is faster.
-//   2. Asking     The others answer whether they vote. If this node has lost its store, they also restart
-//   their
-//                 rounds, so that no answer of the lost store counts any more. A new layout does that by
-//                 itself.
+//   2. Asking     It sends the others a numbered *question*, and they answer whether they vote.
 //   3. Comparing  It runs anti-entropy with enough of the voters in each range.
 //   4. Checking   It asks again, because a source may have lost its own store meanwhile. The highest reach in
-//   the
-//                 answers (reach_sender.h) becomes the floor of its promises, and it votes.
+//                 the answers (reach_sender.h) becomes the floor of its promises, and it votes.
 //
-// After a lost store, it needs an answer from every node that may count on that store: all members, or in a
-// large cluster its neighbours. While one of those is down or in another region, it goes through the stages
-// *by range*, for the ranges whose replicas all answer. Those votes end when the ring or the keyspaces
-// change, because the lost store may have voted under the next layout.
+// Suppose that B has promised a ballot to the proposer A, and then loses its store. A must not count that
+// promise any more, so it restarts its Paxos rounds when B's question arrives. B therefore needs an answer
+// from every possible proposer, its *witnesses*: all members, or in a large cluster its neighbours.
+//
+// While a witness is down or in another region, B goes through the stages *by range*. It votes in each range
+// whose replicas have all answered, until the ring or the keyspaces change. Then it starts over, because its
+// lost store may already have voted under that next layout.
 //
 // Where too few voters are left, decided values may be gone. The node is then *closed*, until an operator
 // accepts the loss.

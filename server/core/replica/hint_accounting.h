@@ -31,8 +31,8 @@ class HintAccounting {
   void OnLimitChanged(uint64_t bytes_max) { bytes_max_ = bytes_max; }
 
   // Whether the hint may change from `before` to `after`; a refusal is counted. A hint that does not grow
-  // always fits. Hints for other regions stop at half the limit, so that a cut link leaves room for local
-  // fallbacks.
+  // always fits. Hints for other regions stop at half the limit, so that a broken link between regions leaves
+  // room for local fallbacks.
   bool Admit(const Turn& turn, const std::string& hint_key, const RecordBytes& before,
              const RecordBytes& after, bool disk_refuses_hints);
 

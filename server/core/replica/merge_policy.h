@@ -12,8 +12,12 @@
 //   - The sender's cut is lower, and `milk` is old. If it were live, A would have it. A refuses the record as
 //     *outdated*. That stops late messages, old hints, and the rows of a disk restored from a snapshot.
 //
-// A complete replica never drops a value because a peer lacks it, for the peer may have lost it silently.
-// Only a store that may itself hold deleted values does so, and only after all complete replicas have
+// Here the GC watermark is the highest that any member has reported (Cuts::forgotten). An orphaned range
+// accepts every record, because it had no source to copy from (orphans.h).
+//
+// A replica that is complete for the key (replica_state.h) never drops a value because a peer lacks it, for
+// the peer may have lost it silently. But an incomplete one may itself hold deleted values. If a peer lacks
+// one of its old values, the row is *disputed*, and the value is dropped once all complete replicas have
 // answered that they lack it (repair/vetter.h).
 //
 // The functions are pure.
@@ -43,8 +47,9 @@ struct Intake {
 absl::StatusOr<Intake> JudgeAndMerge(const Turn& turn, const RowCuts& local, std::string_view row_key,
                                      const RecordBytes& own, const CutRecord& theirs, ConflictRule rule);
 
-// Whether `theirs` may hold a value whose tombstone is gone. Its newer siblings are then refused as well.
-// Stored without the old value, their version vector would act as a delete on the other replicas.
+// Whether `theirs` may hold a value whose tombstone is gone. Its newer siblings are then refused as well. If
+// they were stored without the old value, the row's version vector would still cover that value, and the
+// other replicas would take it for replaced.
 bool IsOutdated(const Turn& turn, const RowCuts& local, std::string_view row_key, const RecordBytes& own,
                 const CutRecord& theirs);
 

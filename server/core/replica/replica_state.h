@@ -2,25 +2,30 @@
 //
 // A replica that lacks a row says "this key does not exist". That is wrong if it has lost its store, or has
 // yet to copy a range that a rebalance gave it. And a replica that has a row says "this value is live". That
-// is wrong if its disk has missed deletes whose tombstones are gone. Five independent states track these
-// doubts, because they overlap: a node can refill its store during a rebalance.
+// is wrong if its disk has missed deletes whose tombstones are gone. Tombstones are erased behind the *stable
+// cut*, a timestamp up to which all members have seen every delete (gc/stable_cut.h).
 //
-// The store, and the state of the key's range, decide what a replica may do with a key:
+// Five enums track these doubts. They are independent, because a store can be lost during a rebalance. The
+// replica is *complete* for a key if its store is complete and the key's range is normal. In all other states
+// it does less:
 //
-//   store              range     | serves     is a source   accepts   drops old values that
-//                                | clients    for a copy    writes    all complete replicas lack
-//   -----------------------------+--------------------------------------------------------------
-//   complete           normal    | yes        yes           yes       no
-//   complete           clearing  | no         no            no        unless leftover rows are trusted
-//   complete           pending   | no         no            yes       unless leftover rows are trusted
-//   refilling          normal    | no         no            yes       yes
-//   refilling          refilled  | yes        no            yes       yes
-//   refilling          clearing  | no         no            no        yes
-//   refilling          pending   | no         no            yes       yes
-//   awaiting handover            | as while refilling                 no
+//   store              range     | serves    is a source   accepts   verifies
+//                                | clients   for a copy    writes    its rows
+//   -----------------------------+---------------------------------------------
+//   complete           normal    | yes       yes           yes       no
+//   complete           clearing  | no        no            no        (1)
+//   complete           pending   | no        no            yes       (1)
+//   refilling          normal    | no        no            yes       yes
+//   refilling          refilled  | yes       no            yes       yes
+//   refilling          clearing  | no        no            no        yes
+//   refilling          pending   | no        no            yes       yes
+//   awaiting handover  any       | as while refilling                no
 //
-// In every state the replica takes part in anti-entropy, and erases the tombstones that row_cuts.h allows.
-// message/erasure.h lists the other reasons to erase a row.
+//   (1) Yes, unless LeftoverRows is kTrusted.
+//
+// To *verify* a row means to erase those of its old values that all complete replicas lack (repair/vetter.h).
+// In every row of the table, the replica takes part in anti-entropy, and erases the tombstones that
+// row_cuts.h allows. message/erasure.h lists the other reasons to erase a row.
 #pragma once
 
 #include <cstdint>
@@ -33,17 +38,20 @@
 
 namespace gyre {
 
-//   kRefilling ──────────────────────────▶ kComplete      Only a start leads to kRefilling: with a lost or
-//       └───────▶ kAwaitingHandover ───────────┘          rebuilt store, or after kRolledBack.
+//   kRefilling ──────────────────────────▶ kComplete
+//       └───────▶ kAwaitingHandover ───────────┘
+//
+// A node starts in kRefilling if its data directory shows that the store was lost, rebuilt or rolled back. It
+// then skips the RollbackCheck.
 enum class StoreState : uint8_t {
   kComplete,
   // The node may have forgotten writes that it acknowledged, and any other replica may have the only other
   // copy. So the refill ends only when each range was compared with each of its other replicas, except those
-  // declared dead (repair/exchange/refill_progress.h).
+  // declared dead (repair/exchange/refill_progress.h). A range without another replica stays empty.
   kRefilling,
   // A, B and C shrink to A, which then loses its disk. A has no replica to compare with, but B and C are
-  // about to offer it their rows. A accepts those as a complete replica does, and answers no reads until
-  // then.
+  // about to offer it their rows. A accepts and confirms those as if its store were complete. It answers no
+  // reads until B and C have finished, or are no longer awaited (membership/base/leavers.h).
   kAwaitingHandover,
 };
 
@@ -54,15 +62,17 @@ enum class RangeState : uint8_t {
   kClearing,  // The range is moving to this node, which first erases its suspect leftover rows there.
   kPending,   // The range is moving to this node, which is copying its rows.
   // The refill has finished this range, but not all others, for example because one member is down. With
-  // local quorums, the replicas of this node's region suffice. No range is refilled during a rebalance.
+  // local quorums, the replicas of this node's region suffice. During a rebalance the refill goes on, but no
+  // range has this state.
   kRefilled,
 };
 
 //   kNonMember ──▶ kJoining ──▶ kMember ──▶ kNonMember      An aborted join also leads to kNonMember.
 enum class MemberRole : uint8_t {
   kNonMember,  // The node is in no active layout, so the stable cut advances without it.
-  kJoining,    // Until the rebalance ends, or without a rebalance until the first heartbeat. It may lack the
-               // cut.
+  // The node is becoming a member, so its own cut may be behind the cluster's. That ends with the rebalance,
+  // or with the next heartbeat if there was none.
+  kJoining,
   kMember,
 };
 
@@ -81,7 +91,7 @@ enum class LeftoverRows : uint8_t {
 //                               kPassed to kRolledBack, which is final.
 enum class RollbackCheck : uint8_t {
   kWaiting,   // Clients are refused, for five seconds at most.
-  kTimedOut,  // Clients are served, but hints and the requests of peers still wait.
+  kTimedOut,  // No peer was heard. Clients are served, perhaps stale values, but hints and peers still wait.
   kPassed,
   kRolledBack,  // The node does nothing more with this store. It restarts, and refills the store.
 };
@@ -156,7 +166,7 @@ class ReplicaState {
   void OnMembersChanged(const Turn& turn, bool was_member);
 
   // The rollback check. `missed_cut` says that the heartbeat's GC watermark is above every cut that this
-  // store has held or was excused from. Returns false if the heartbeat must be ignored.
+  // store should have held (DurableWatermarks::HasMissed). Returns false if the heartbeat must be ignored.
   bool CheckRollback(const Turn& turn, uint64_t senders_epoch, bool missed_cut);
   void OnNoPeers();
   void OnTick(Micros now);
@@ -207,7 +217,7 @@ class ReplicaState {
   KeySpans refilled_;
   Orphans orphans_;
   Micros rollback_deadline_;
-  uint64_t fence_ = 0;  // Of the newest layout. It identifies the rebalance.
+  uint64_t fence_ = 0;  // Layout::fence of the newest layout, which identifies its rebalance.
   uint64_t version_ = 0;
 };
 

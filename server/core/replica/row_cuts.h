@@ -1,8 +1,9 @@
-// Which stable cut applies to a given row.
+// Chooses the stable cut (gc/stable_cut.h) to use for a given row.
 //
-// A cut T on a record claims: "I have seen every write and delete of this key up to T, so what I lack below T
-// was deleted." A node can make that claim only where its store is complete. So the cut for a row depends on
-// the row's range, and on what is done with the row.
+// A record is sent with a cut T, which claims: "I have seen every write and delete of this key up to T, so
+// what I lack below T was deleted." A node may use its own cut for that only where it is complete
+// (replica_state.h). Elsewhere it claims nothing, or borrows the cut of the replicas that it has copied from.
+// The same holds for the cuts by which it refuses records and erases tombstones.
 #pragma once
 
 #include <algorithm>
@@ -36,8 +37,9 @@ struct RowCuts {
   // The cut up to which the row's tombstones are erased. Usually that is the GC watermark.
   //
   // But suppose that B and C both run on older copies of their disks, B with the tombstone and C with `milk`.
-  // If B erased the tombstone by the watermark, it would then accept `milk` from C. So a node that lacks the
-  // watermark's cut erases only by a cut that some replica of the row holds now.
+  // If B erased the tombstone by the watermark, it would then accept `milk` from C. So while
+  // lacks_gc_watermark(), a tombstone stays until one of the row's replicas holds a cut above it. That
+  // replica can then show that `milk` was deleted.
   uint64_t ForCollection(const Turn& turn, std::string_view row_key) const {
     return lacks_gc_watermark() ? std::min(cuts().gc_watermark, OfReplicas(turn, row_key))
                                 : cuts().gc_watermark;

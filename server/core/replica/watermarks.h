@@ -17,8 +17,8 @@ namespace gyre {
 // Invariants: those of Cuts. Not thread-safe.
 class Watermarks {
  public:
-  // `stored` is what the last run left on disk. A store that is `refilling` may have lost a higher promise,
-  // and may hold deleted values of any age.
+  // `stored` is what the last run left on disk. A store that is `refilling` may have confirmed more than it
+  // remembers, and may hold deleted values of any age.
   Watermarks(const CutMarks& stored, bool refilling);
 
   const Cuts& cuts() const { return cuts_; }
