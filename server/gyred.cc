@@ -101,8 +101,8 @@ class RunningNode : public Gyred {
                .pulse = watchdog_.commit(),
                .cores = static_cast<size_t>(OwnPartOfMachine(config).cores),
                .clock = &core_clock_},
-              lanes_.of_the_lane()),
-        links_(identity_.node(), clock_, lanes_, {counters_, credentials_, access()}),
+              inbox_),
+        links_(identity_.node(), clock_, inbox_, {counters_, credentials_, access()}),
         teller_(credentials_),
         network_(links_, calls_, meter_, clock_, state_) {}
 
@@ -140,7 +140,7 @@ class RunningNode : public Gyred {
   std::atomic<bool>& has_left_;
   OccupiedSpace occupied_{identity_.data_dir()};
   MachineClock clock_;
-  Lanes lanes_;
+  LaneInbox inbox_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
   CurrentPermissions permissions_;
   RpcCounters counters_;
@@ -159,7 +159,7 @@ class RunningNode : public Gyred {
   Admission admission_{
       {.bytes = config_.limits.call_bytes, .waiting_calls = config_.limits.requests_in_flight},
       clock_,
-      lanes_,
+      inbox_,
       calls_};
   Entry entry_{clock_, state_, admission_, calls_, counters_};
   PauseTimer pause_timer_{clock_, entry_.pauses()};
@@ -182,7 +182,7 @@ class RunningNode : public Gyred {
                      {.interval_ms = static_cast<uint64_t>(config_.storage.scrub_interval.count()),
                       .spread = identity_.node().value,
                       .spend = [this](uint64_t cost) {
-                        lanes_.ToKeeper(BulkDone{cost});
+                        inbox_.Push(BulkDone{cost});
                         return lane_stats_.Read().headroom_bytes_per_second;
                       }}};
   std::optional<LaneThread> lane_;
@@ -269,7 +269,7 @@ void RunningNode::Joined(const Layouts& layouts) {
   }
   chores_.EraseDropped(layouts);
   chores_.CountPartitions(layouts.view);
-  lanes_.ToAll(NewLayouts{layouts});
+  inbox_.Push(NewLayouts{layouts});
 }
 
 // Nobody asks this node for anything any more.
@@ -296,12 +296,11 @@ absl::Status RunningNode::Serve() {
 
   lane_stats_.Publish({.filling = opened_.filling});
   lane_.emplace(node, ActorClock(identity_.node().value, actor),
-                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, lanes_.of_the_lane(),
-                watchdog_.lane());
+                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_, watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
   AddNodeMetrics(metrics_,
-                 {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_, occupied_,
+                 {counters_, lane_stats_, disk_, *engine_, state_, inbox_, admission_, links_, occupied_,
                   damage_, scrubber_, certificate_.get(), [this] { return backend_->outlook(); }});
   AddShareMetrics(metrics_, entry_.shares());
   watchdog_.AddMetrics(metrics_);
@@ -318,7 +317,7 @@ absl::Status RunningNode::Serve() {
                        [] { return static_cast<double>(QueuedLog::Get()->dropped()); });
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
-                           .lanes = lanes_,
+                           .inbox = inbox_,
                            .entry = entry_,
                            .calls = calls_,
                            .admission = admission_,
@@ -373,7 +372,7 @@ void RunningNode::Reload(const Config& config) {
   if (!config.limits.shares.empty() && !share_timer_) share_timer_.emplace(entry_.shares());
   entry_.shares().SetRules(ShareRulesOf(config));
   chores_.Configure({config.limits.partition_rows, config.limits.partition_bytes});
-  lanes_.ToAll(NewLimits{LimitsOf(config)});
+  inbox_.Push(NewLimits{LimitsOf(config)});
 }
 
 absl::Status RunningNode::DiskAnswers(std::chrono::seconds within) const {
@@ -433,7 +432,7 @@ void RunningNode::Drain() {
   admission_.End();
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   scrubber_.Stop();
-  lanes_.Close();
+  inbox_.Close();
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();
   network_.Flush();

@@ -13,7 +13,7 @@ void GiveNotice(const Backend& backend) {
   constexpr int kLookEveryMs = 10;
   constexpr Micros kQuiet = Millis(300);  // an SDK fetches a topology at most every 250 ms
   const auto now = [&] { return backend.clock.Read().steady; };
-  backend.lanes.ToAll(AnnounceStop{});
+  backend.inbox.Push(AnnounceStop{});
   backend.entry.Reach(Entry::Stage::kStopping);
   Micros quiet_at = now() + kQuiet;
   uint64_t calls = backend.counters.session_calls;

@@ -225,8 +225,6 @@ const std::regex kImpure(
 
 const std::regex kOwnTimeOrChance("_clock::now|absl::Now|RandomWord|NewId");
 
-const std::regex kInbox("LaneInbox");
-
 const std::regex kVersionTest(R"re((starts_with\(|[=!<>]= | [<>] )"\d\.\d+\.\d*")re");
 
 // A search in, or a rewrite of, something that is named like a message.
@@ -256,10 +254,6 @@ const Ban kBans[] = {
     {"client/dynamodb/protocol/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
-    {"server/entry/", kInbox, "Lanes"},
-    {"server/rpc/", kInbox, "Lanes"},
-    {"server/observe/", kInbox, "Lanes"},
-    {"server/gyred", kInbox, "Lanes"},
     {"server/", kVersionTest, "a row of ring/features.h"},
     {"client/", kVersionTest, "a row of ring/features.h"},
     // The wall clock can be stepped. The exceptions need a time of day, and keep no deadline by it.

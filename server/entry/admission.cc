@@ -95,7 +95,7 @@ void Admission::Submit(Account& account, std::vector<Input> calls, std::span<con
   const size_t cost = std::accumulate(costs.begin(), costs.end(), size_t{0});
   if (ended_ || (waiting_ == 0 && Allows(account) && used_ + cost <= limits_.bytes)) {
     Charge(account, cost);  // others may do so at the same time: the limit is not exact
-    return lanes_.ToKeys(std::move(calls));
+    return inbox_.PushAll(std::move(calls));
   }
   const Micros now = clock_.Read().steady;
   std::vector<Input> small;
@@ -117,7 +117,7 @@ void Admission::Submit(Account& account, std::vector<Input> calls, std::span<con
     }
     Pump();
   }
-  if (!small.empty()) lanes_.ToKeys(std::move(small));
+  if (!small.empty()) inbox_.PushAll(std::move(small));
   Refuse(std::move(refused));
 }
 
@@ -135,7 +135,7 @@ void Admission::Admit(std::list<Waiting> calls, std::vector<Outbox::Reply>& refu
       refusals.push_back(RefusalOf(call));
     }
   }
-  if (!begun.empty()) lanes_.ToKeys(std::move(begun));
+  if (!begun.empty()) inbox_.PushAll(std::move(begun));
   Pump();
 }
 
@@ -194,7 +194,7 @@ void Admission::Pump() {
     passed = allowed ? 0 : passed + 1;
     if (!account.waiting_.empty()) line_.push_back(&account);
   }
-  if (!calls.empty()) lanes_.ToKeys(std::move(calls));
+  if (!calls.empty()) inbox_.PushAll(std::move(calls));
 }
 
 // The first replies replace the guess. While that holds, a session gets only 21 gets at a time, and the
@@ -256,7 +256,7 @@ void Admission::Drop(Account& account) {
 void Admission::CancelPoll(Ticket ticket) {
   std::vector<Input> one;
   one.emplace_back(PollCancelled{ticket});
-  lanes_.ToKeys(std::move(one));
+  inbox_.PushAll(std::move(one));
 }
 
 // Charged first, as who is answered gives the cost back.

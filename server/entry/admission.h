@@ -21,7 +21,7 @@
 
 #include "server/core/message/message.h"
 #include "server/entry/calls.h"
-#include "server/lane/lanes.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/runtime.h"
 
 namespace gyre {
@@ -76,8 +76,8 @@ class Admission {
   };
 
   // What is given by reference must outlive this.
-  Admission(Limits limits, Clock& clock, Lanes& lanes, Calls& calls)
-      : limits_(limits), clock_(clock), lanes_(lanes), calls_(calls) {}
+  Admission(Limits limits, Clock& clock, LaneInbox& inbox, Calls& calls)
+      : limits_(limits), clock_(clock), inbox_(inbox), calls_(calls) {}
 
   // What `call` is charged until its reply is known.
   size_t CostOf(const Call& call) const { return CostOf(call, get_size_.bytes()); }
@@ -135,7 +135,7 @@ class Admission {
 
   const Limits limits_;
   Clock& clock_;
-  Lanes& lanes_;
+  LaneInbox& inbox_;
   Calls& calls_;
   std::atomic<size_t> used_ = 0;         // may be above the limit: what is there is counted
   std::atomic<size_t> reply_bytes_ = 0;  // of used_

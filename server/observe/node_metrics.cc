@@ -102,7 +102,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_calls_refused_total", "Calls refused for lack of memory (limits.call_bytes).",
         [&admission = parts.admission] { return admission.refused(); });
   gauge("gyre_lane_inputs_waiting", "Calls, messages and other inputs queued for the event loop.",
-        [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
+        [&inbox = parts.inbox] { return inbox.size(); });
   gauge("gyre_peer_waiting_bytes", "Bytes queued for sending to peers.",
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_isolated_since_start_seconds",
@@ -343,10 +343,10 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   metrics.AddFamily(
       Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
       "CPU time by thread. The event loop (lane) and the commit thread are saturated at a rate of 1.",
-      [times = ThreadTimes(), &lanes = parts.lanes]() mutable {
+      [times = ThreadTimes(), &inbox = parts.inbox]() mutable {
         Metrics::Samples samples;
         for (const auto& [thread, seconds] : times.Read()) {
-          const double borrowed = thread == "lane" ? absl::ToDoubleSeconds(lanes.borrowed_time()) : 0;
+          const double borrowed = thread == "lane" ? absl::ToDoubleSeconds(inbox.borrowed_time()) : 0;
           samples.push_back({{{"thread", thread}}, seconds + borrowed});
         }
         return samples;
@@ -354,7 +354,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_lane_borrowed_seconds_total",
         "Time for which gRPC's threads or the commit thread ran the event loop (lane). On an idle node, that "
         "is faster than waking the loop's thread.",
-        [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
+        [&inbox = parts.inbox] { return absl::ToDoubleSeconds(inbox.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });
   if (parts.certificate != nullptr) {

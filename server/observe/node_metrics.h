@@ -9,7 +9,7 @@
 #include "server/entry/shares.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
-#include "server/lane/lanes.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/node_numbers.h"
 #include "server/observe/metrics.h"
 #include "server/rpc/base/backend.h"
@@ -26,7 +26,7 @@ struct MeasuredParts {
   CommitThread& disk;
   Engine& engine;
   ClusterState& state;
-  const Lanes& lanes;
+  const LaneInbox& inbox;
   const Admission& admission;
   const PeerLinks& links;
   const OccupiedSpace& occupied;

@@ -165,7 +165,7 @@ grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* cont
   if (place) {
     const Micros deadline =
         backend_.clock.Read().steady + ServerTimeout(MillisLeft(context->deadline()), timeout_ms_max);
-    backend_.lanes.ToKeeper(ask(Calls::TicketFor(unary_number_, *place), deadline));
+    backend_.inbox.Push(ask(Calls::TicketFor(unary_number_, *place), deadline));
   } else {
     reactor->Finish(ToGrpc(ShutsDown()));
   }
@@ -179,7 +179,7 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
   std::optional<TokenRange> range;
   if (request->has_range()) range = {Token{request->range().begin()}, Token{request->range().end()}};
   if (!request->start() || !request->wait()) {
-    if (request->start()) backend_.lanes.ToKeeper(RepairNow{.range = range});
+    if (request->start()) backend_.inbox.Push(RepairNow{.range = range});
     FillRepair(backend_.lane_stats.Read(), *reply);
     return Finished(context, absl::OkStatus());
   }
@@ -296,7 +296,7 @@ grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* 
     return Finished(context,
                     absl::FailedPreconditionError("this node is not closed: it has no loss to accept"));
   backend_.access.LogChange(*context, *request);
-  backend_.lanes.ToKeeper(gyre::AcceptLoss{});
+  backend_.inbox.Push(gyre::AcceptLoss{});
   return Finished(context, absl::OkStatus());
 }
 

@@ -289,7 +289,7 @@ grpc::ServerUnaryReactor* AdminService::ControlMoves(grpc::CallbackServerContext
   gyre::ControlMoves control;
   if (request->has_paused()) control.paused = request->paused();
   if (request->has_bytes_per_second()) control.bytes_per_second = request->bytes_per_second();
-  backend_.lanes.ToKeeper(control);
+  backend_.inbox.Push(control);
   return Finished(context, absl::OkStatus());
 }
 

@@ -308,7 +308,7 @@ bool BackupSession::Pace(size_t bytes) {
   const Micros at = std::max(next_at_, now);
   next_at_ = at + TimeAtRate(bytes, std::max<uint64_t>(kBytesPerSecondMin,
                                                        backend_.lane_stats.Read().headroom_bytes_per_second));
-  backend_.lanes.ToKeeper(BulkDone{bytes});
+  backend_.inbox.Push(BulkDone{bytes});
   absl::MutexLock lock(&mutex_);
   return !mutex_.AwaitWithTimeout(
       absl::Condition(

@@ -13,7 +13,7 @@
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
-#include "server/lane/lanes.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/node_numbers.h"
 #include "server/rpc/base/access.h"
 #include "server/rpc/base/liveness.h"
@@ -33,7 +33,7 @@ struct Outlook {
 struct Backend {
   NodeId self;
   Clock& clock;
-  Lanes& lanes;
+  LaneInbox& inbox;
   Entry& entry;
   Calls& calls;
   Admission& admission;  // between clients and the lane

@@ -108,7 +108,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   std::vector<Entry::Request> one;
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
   Access::Client client = backend_.access.ClientOf(*context);
-  const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(1, bytes);
+  const LaneInbox::BorrowedTurn turn = backend_.inbox.Borrow(1, bytes);
   backend_.entry.Submit({unary_number_, client.rights.get(), account_, std::move(client.name)},
                         std::move(one), expect);
   return reactor;
@@ -165,7 +165,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
   if (asked.ping()) {
     // A node is of no use to a client if only gRPC's threads respond.
     constexpr absl::Duration kStalledTurn = absl::Milliseconds(100);
-    if (backend_.lanes.turn_age() > kStalledTurn)
+    if (backend_.inbox.turn_age() > kStalledTurn)
       return Finished(context, absl::UnavailableError("this node's event loop is stalled; ask another node"));
     *reply = Serialize(wire);
     return Finished(context, absl::OkStatus());

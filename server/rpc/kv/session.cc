@@ -67,7 +67,7 @@ void Session::SubmitBatch(size_t bytes) {
   }
   batch_.Clear();
   Access::Client client = backend_.access.ClientOf(*context_);  // a reload may change its rights
-  const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(count, bytes);
+  const LaneInbox::BorrowedTurn turn = backend_.inbox.Borrow(count, bytes);
   backend_.entry.Submit({number_, client.rights.get(), account_, std::move(client.name)}, std::move(requests),
                         [&](std::span<const Shares::Charge> charges) {
                           const absl::MutexLock lock(&mutex_);

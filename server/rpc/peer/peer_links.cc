@@ -27,8 +27,8 @@ std::string Refusal(const NodeInfoValue& info) {
 
 }  // namespace
 
-PeerLinks::PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world)
-    : self_(self), clock_(clock), started_(clock.Read().steady), lanes_(lanes), world_(world) {}
+PeerLinks::PeerLinks(NodeId self, Clock& clock, LaneInbox& inbox, PeerLink::World world)
+    : self_(self), clock_(clock), started_(clock.Read().steady), inbox_(inbox), world_(world) {}
 
 void PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
                        const std::vector<NodeId>& suspects) {
@@ -131,9 +131,9 @@ void PeerLinks::TellLane(NodeId node, Peer& peer) {
   const bool up = linked && !peer.suspected;
   if (std::exchange(peer.asked, up) == up) return;
   if (up) {
-    lanes_.ToAll(PeerUp{node});
+    inbox_.Push(PeerUp{node});
   } else {
-    lanes_.ToAll(PeerDown{node});
+    inbox_.Push(PeerDown{node});
   }
 }
 
@@ -158,7 +158,7 @@ void PeerLinks::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   for (Message& refusal : link->Send(layout, std::move(batch))) {
     refusals.push_back(FromPeer{to, layout, std::move(refusal)});
   }
-  if (!refusals.empty()) lanes_.ToKeys(std::move(refusals));
+  if (!refusals.empty()) inbox_.PushAll(std::move(refusals));
 }
 
 Liveness PeerLinks::LivenessOf(NodeId node) const {

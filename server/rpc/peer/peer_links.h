@@ -16,7 +16,7 @@
 #include "proto/peer.grpc.pb.h"
 #include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
-#include "server/lane/lanes.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/runtime.h"
 #include "server/rpc/base/liveness.h"
 #include "server/rpc/peer/peer_link.h"
@@ -25,7 +25,7 @@ namespace gyre {
 
 class PeerLinks {
  public:
-  PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world);
+  PeerLinks(NodeId self, Clock& clock, LaneInbox& inbox, PeerLink::World world);
   ~PeerLinks() { Stop(); }
 
   // Who the members are, where they live and (sorted by id) who of them is suspected: opens, re-opens and
@@ -77,7 +77,7 @@ class PeerLinks {
   const NodeId self_;
   Clock& clock_;
   const Micros started_;
-  Lanes& lanes_;
+  LaneInbox& inbox_;
   const PeerLink::World world_;
 
   mutable absl::Mutex mutex_;

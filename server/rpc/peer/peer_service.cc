@@ -154,7 +154,8 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
   void Deliver() {
     const size_t count =
         static_cast<size_t>(frame_->messages_size()) + static_cast<size_t>(frame_->stored_size());
-    const size_t bytes = count <= Lanes::kBorrowedInputsMax ? frame_->ByteSizeLong() : 0;  // it visits each
+    const size_t bytes =
+        count <= LaneInbox::kBorrowedInputsMax ? frame_->ByteSizeLong() : 0;  // it visits each
     std::vector<Input> inputs;
     inputs.reserve(static_cast<size_t>(frame_->messages_size()) + 1);
     const Micros now = backend_.clock.Read().steady;
@@ -175,8 +176,8 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     }
     backend_.counters.peer_frames_received.fetch_add(1, std::memory_order_relaxed);
     backend_.counters.peer_messages_received.fetch_add(received, std::memory_order_relaxed);
-    const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(count, bytes);
-    backend_.lanes.ToKeys(std::move(inputs));
+    const LaneInbox::BorrowedTurn turn = backend_.inbox.Borrow(count, bytes);
+    backend_.inbox.PushAll(std::move(inputs));
   }
 
   Backend& backend_;

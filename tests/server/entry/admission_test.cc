@@ -36,7 +36,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   // The places of what the lane was handed since.
   std::vector<uint32_t> Begun() {
     std::vector<Input> inputs;
-    lanes_.of_the_lane().Drain(absl::ZeroDuration(), inputs);
+    inbox_.Drain(absl::ZeroDuration(), inputs);
     std::vector<uint32_t> places;
     places.reserve(inputs.size());
     for (const Input& input : inputs) places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));
@@ -45,9 +45,9 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
 
   using Places = std::vector<uint32_t>;
   Now now_{.steady = Seconds(1000)};
-  Lanes lanes_;
+  LaneInbox inbox_;
   Calls calls_;
-  Admission admission_{{.bytes = kBytesMax, .waiting_calls = 3}, *this, lanes_, calls_};
+  Admission admission_{{.bytes = kBytesMax, .waiting_calls = 3}, *this, inbox_, calls_};
   Admission::Account account_{/*limited=*/false};
   const uint64_t number_;
   std::vector<size_t> costs_;  // by place

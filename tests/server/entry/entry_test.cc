@@ -20,9 +20,9 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
  protected:
   static constexpr NodeId kSelf{1};
 
-  EntryTest() { lanes_.ToAll(NewLayouts{{*MakeView(FirstLayout({{kSelf, ""}}))}}); }
+  EntryTest() { inbox_.Push(NewLayouts{{*MakeView(FirstLayout({{kSelf, ""}}))}}); }
   void TearDown() override {
-    lanes_.Close();
+    inbox_.Close();
     lane_.Join();
     disk_.Stop();
   }
@@ -64,11 +64,11 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
   static Call Get() { return GetCall{.key = "cart", .r = ReplicaCount{ReplicaCount::How::kOne}}; }
 
   MachineClock clock_;
-  Lanes lanes_;
+  LaneInbox inbox_;
   Calls calls_;
   ClusterState state_;
   RpcCounters counters_;
-  Admission admission_{{}, clock_, lanes_, calls_};
+  Admission admission_{{}, clock_, inbox_, calls_};
   Admission::Account account_{/*limited=*/false};
   Entry entry_{clock_, state_, admission_, calls_, counters_};
   const std::shared_ptr<UnaryCalls> waiter_ = std::make_shared<UnaryCalls>();
@@ -76,11 +76,9 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
   MemoryEngine engine_;
   Store store_{engine_};
   LaneStats stats_;
-  CommitThread disk_{store_, {.path = "/"}, lanes_.of_the_lane()};
-  LaneThread lane_{{.self = kSelf},
-                   ActorClock(kSelf.value, std::nullopt),
-                   {clock_, *this, disk_, stats_, *this},
-                   lanes_.of_the_lane()};
+  CommitThread disk_{store_, {.path = "/"}, inbox_};
+  LaneThread lane_{
+      {.self = kSelf}, ActorClock(kSelf.value, std::nullopt), {clock_, *this, disk_, stats_, *this}, inbox_};
 };
 
 TEST_F(EntryTest, GetsWhatWasPut) {

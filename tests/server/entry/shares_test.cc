@@ -66,7 +66,7 @@ class SharesTest : public testing::Test, protected Clock, protected Waiter {
   // What the lane was handed since.
   Places Begun() {
     std::vector<Input> inputs;
-    lanes_.of_the_lane().Drain(absl::ZeroDuration(), inputs);
+    inbox_.Drain(absl::ZeroDuration(), inputs);
     Places places;
     for (const Input& input : inputs) {
       places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));
@@ -78,11 +78,11 @@ class SharesTest : public testing::Test, protected Clock, protected Waiter {
   Shares::Load LoadOf(const std::string& keyspace) { return shares_.LoadByKeyspace().at(keyspace); }
 
   Now now_{.steady = Seconds(1000)};
-  Lanes lanes_;
+  LaneInbox inbox_;
   Calls calls_;
   ClusterState state_;
   RpcCounters counters_;
-  Admission admission_{{.bytes = kMemoryBytes, .waiting_calls = kRoomCalls}, *this, lanes_, calls_};
+  Admission admission_{{.bytes = kMemoryBytes, .waiting_calls = kRoomCalls}, *this, inbox_, calls_};
   Entry entry_{*this, state_, admission_, calls_, counters_};
   Shares& shares_ = entry_.shares();
   std::deque<Admission::Account> accounts_;
