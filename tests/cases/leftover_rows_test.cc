@@ -114,5 +114,25 @@ TEST_F(LeftoverRows, ThatHaveMissedTheirDeletesAreErasedWhenTheNodeJoinsAgain) {
   EXPECT_EQ(KeysAtTheEnd(), 0);
 }
 
+TEST_F(LeftoverRows, AreStillErasedIfAKeyspaceIsCreatedAndANodeIsDeclaredDeadMeanwhile) {
+  Move({0, 1});
+  Move({0});
+  cluster.Kill(1);
+  for (int i = 0; i < kKeys; ++i) cluster.Delete(0, {.keyspace = "one", .key = KeyOf(i)});
+  ASSERT_TRUE(cluster.RunUntilCollected());
+  cluster.BeginMove(cluster.WithMembers({0, 1, 2}));
+  cluster.Start(1);
+  cluster.node(1).Push(
+      StoreHealth{.status = absl::ResourceExhaustedError("full")});  // It holds up the erasing.
+  cluster.Run(Seconds(2));
+  ASSERT_GT(cluster.RowsOnDisk(1), 0U);
+  cluster.ChangeKeyspaces(*WithKeyspace(cluster.view().layout, {.name = "two", .n = 1}));
+  cluster.GiveUp(2);
+  cluster.Run(Millis(100));
+  cluster.node(1).Push(StoreHealth{});
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(1).steps().ready; }));
+  EXPECT_EQ(cluster.RowsOnDisk(1), 0U);
+}
+
 }  // namespace
 }  // namespace gyre::cases

@@ -16,6 +16,12 @@ Rebalance::Rebalance(Replica& replica, Exchange& exchange, Streams& streams, Req
       eraser_(RowCause::kCleared, replica, ids_, pace_),
       saved_(std::move(saved)) {}
 
+// An eraser without spans must not pass for one that has finished.
+void Rebalance::OnReplicasChanged(const Turn&) {
+  eraser_.Reset();
+  if (stage_ == Stage::kClearing) stage_ = Stage::kChecking;
+}
+
 // This is also called when only the other members' steps have changed.
 void Rebalance::OnLayoutsChanged(const Turn& turn) {
   all_acked_ = turn.layouts.moving() && turn.layouts.all_acked;
@@ -30,10 +36,7 @@ void Rebalance::OnLayoutsChanged(const Turn& turn) {
   if (saved_.fence != layout.fence || tasks().empty()) return Begin(turn);
   if (stage_ == Stage::kAwaitingAcks || stage_ == Stage::kFetching) stage_ = FetchStage();
   if (is_new_epoch && layout.keyspaces_changed) FollowKeyspaces(turn);
-  if (!has_deaths) return;
-  // OnReplicasChanged has cancelled the comparisons and the clearing.
-  fetcher_.OnSourcesDead(turn);
-  if (stage_ == Stage::kClearing) stage_ = Stage::kChecking;
+  if (has_deaths) fetcher_.OnSourcesDead(turn);  // Anti-entropy has cancelled its comparisons.
 }
 
 void Rebalance::Begin(const Turn& turn) {

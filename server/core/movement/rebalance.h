@@ -37,7 +37,7 @@ class Rebalance final : public BackgroundJob {
 
   void Tick(const Turn& turn) override;
   std::optional<Micros> next_deadline() const override;
-  void OnReplicasChanged(const Turn&) override { eraser_.Reset(); }
+  void OnReplicasChanged(const Turn& turn) override;
   void OnLayoutsChanged(const Turn& turn) override;
   void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override {
     eraser_.OnPageRead(turn, op, page);
