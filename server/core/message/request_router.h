@@ -7,7 +7,9 @@
 //   bits 61-4   a sequence number, which starts above those of this node's earlier runs
 //   bits 3-0    the owner, which only this node interprets
 //
-// Clients' calls have ids of kCall, which the coordinator issues.
+// Clients' calls have ids of kCall, which the coordinator issues. If the clock was set back before a start, a
+// run may repeat ids of the last one (FirstOpOf in gyred.cc). Only a reply that outlives the restart, and
+// meets a new request with the same id and peer, could then be mistaken.
 #pragma once
 
 #include <array>

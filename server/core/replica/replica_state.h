@@ -81,7 +81,7 @@ enum class MemberRole : uint8_t {
 enum class LeftoverRows : uint8_t {
   kTrusted,    // The stable cut has never advanced without this store, so they hold no forgotten delete.
   kUnchecked,  // The node is joining again, and has yet to hear whether the cut has advanced meanwhile.
-  kSuspect,    // They may hold deleted values. This lasts until they are all erased.
+  kSuspect,    // They may hold deleted values. That lasts until they are erased, or a new join checks them.
 };
 
 // A node that restarts may run on an older copy of its disk, with values that were deleted since. The first
