@@ -9,8 +9,8 @@
 // restart:
 //
 //   - The *excused* cut. A GC watermark above a member's own cut normally shows that its disk is an older
-//     copy. But that is harmless if the node has joined, refilled or copied ranges since. So during those it
-//     saves the highest timestamp that it hears of, and only a watermark above that mark counts.
+//     copy. But that is harmless if the node has joined, refilled or copied ranges since. So while it does
+//     one of these, it saves the highest timestamp that it hears of. Only a watermark above that counts.
 //   - The *vouched* cut. No row on this disk holds a value that was deleted up to it. It rises with the
 //     stable cut while leftover rows are trusted (replica_state.h). If a start finds it below the cut or the
 //     GC watermark, they are suspect.

@@ -1,4 +1,4 @@
-// Erases the rows that a rebalance has moved away, but only after their new replicas have them.
+// Erases the rows that a rebalance has moved away, but only after offering them to their new replicas.
 //
 // Suppose that `cart` has moved from C to D. D has copied it, but C may still hold the last copy: D may have
 // lost its disk since, or a late write may have reached only C. So C erases nothing until the rebalance has

@@ -4,7 +4,7 @@
 //   2. Compare  runs anti-entropy with the other old replicas, because one replica alone may lack writes.
 //
 // Usually the first step suffices. Suppose that D takes the place of C. Once fetching may begin, every write
-// needs a quorum of the new replicas, too (rebalance.h). So D must get only the earlier writes that C has
+// needs a quorum of the new replicas, too (rebalance.h). So D needs only the earlier writes that C has
 // acknowledged, and one pass over C's rows finds them. C is then the *giver*.
 //
 // There is no giver if C is down, is refilling or has not reported that it is ready. D then fetches from the

@@ -5,7 +5,7 @@
 // is wrong if its disk has missed deletes whose tombstones are gone. Tombstones are erased behind the *stable
 // cut*, a timestamp up to which all members have seen every delete (gc/stable_cut.h).
 //
-// Five enums track these doubts. They are independent, because a store can be lost during a rebalance. The
+// Five enums track these doubts. They change separately, because a store can be lost during a rebalance. The
 // replica is *complete* for a key if its store is complete and the key's range is normal. In all other states
 // it does less:
 //
@@ -23,9 +23,9 @@
 //
 //   (1) Yes, unless LeftoverRows is kTrusted.
 //
-// To *verify* a row means to erase those of its old values that all complete replicas lack (repair/vetter.h).
-// In every row of the table, the replica takes part in anti-entropy, and erases the tombstones that
-// row_cuts.h allows. message/erasure.h lists the other reasons to erase a row.
+// To *verify* a row means to erase those of its values below the stable cut that all complete replicas lack
+// (repair/vetter.h). In every row of the table, the replica takes part in anti-entropy, and erases the
+// tombstones that row_cuts.h allows. message/erasure.h lists the other reasons to erase a row.
 #pragma once
 
 #include <cstdint>
@@ -50,8 +50,8 @@ enum class StoreState : uint8_t {
   // declared dead (repair/exchange/refill_progress.h). A range without another replica stays empty.
   kRefilling,
   // A, B and C shrink to A, which then loses its disk. A has no replica to compare with, but B and C are
-  // about to offer it their rows. A accepts and confirms those as if its store were complete. It answers no
-  // reads until B and C have finished, or are no longer awaited (membership/base/leavers.h).
+  // about to offer it their rows. A accepts and confirms those as if its store were complete. Its refill ends
+  // only when B and C have finished, or are no longer awaited (membership/base/leavers.h).
   kAwaitingHandover,
 };
 
@@ -91,7 +91,7 @@ enum class LeftoverRows : uint8_t {
 //                               kPassed to kRolledBack, which is final.
 enum class RollbackCheck : uint8_t {
   kWaiting,   // Clients are refused, for five seconds at most.
-  kTimedOut,  // No peer was heard. Clients are served, perhaps stale values, but hints and peers still wait.
+  kTimedOut,  // Clients are served, perhaps with stale values. Hints and peers wait for the heartbeat.
   kPassed,
   kRolledBack,  // The node does nothing more with this store. It restarts, and refills the store.
 };

@@ -1,7 +1,7 @@
 // Chooses the stable cut (gc/stable_cut.h) to use for a given row.
 //
 // A record is sent with a cut T, which claims: "I have seen every write and delete of this key up to T, so
-// what I lack below T was deleted." A node may use its own cut for that only where it is complete
+// what I have below T was not deleted." A node may use its own cut for that only where it is complete
 // (replica_state.h). Elsewhere it claims nothing, or borrows the cut of the replicas that it has copied from.
 // The same holds for the cuts by which it refuses records and erases tombstones.
 #pragma once
@@ -22,7 +22,7 @@ struct RowCuts {
 
   const Cuts& cuts() const { return watermarks.cuts(); }
 
-  // The cut that is sent with a row, or with the rows of a span. It is 0 where the store is incomplete.
+  // The cut that is sent with a row, or with the rows of a span. It is 0 where the replica is incomplete.
   uint64_t ForRead(std::string_view row_key) const { return state.IsComplete(row_key) ? cuts().cut : 0; }
   uint64_t ForRead(std::string_view begin, std::string_view end) const {
     return state.IsComplete(begin, end) ? cuts().cut : 0;

@@ -57,7 +57,7 @@ class Watermarks {
   void RaiseFloor(uint64_t timestamp) { cuts_.heard_of = std::max(cuts_.heard_of, timestamp); }
 
   Cuts cuts_;
-  std::map<NodeId, uint64_t> peer_cuts_;  // An entry outlasts the link to its peer.
+  std::map<NodeId, uint64_t> peer_cuts_;  // Unlike in MemberReports, an entry outlasts the link to its peer.
 };
 
 }  // namespace gyre
