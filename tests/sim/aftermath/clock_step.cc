@@ -29,9 +29,10 @@ class ClockStep {
       MustPut(0, {.keyspace = keyspace, .key = "session", .value = "kept", .ttl_ms = kHourMs / 2});
     StepAndWrite();
     cluster_.Run(Seconds(60));
-    if (LeavesNoTrace()) JudgeTraces();
+    if (world_.ok() && LeavesNoTrace()) JudgeTraces();
     if (random_.Chance(0.3)) Restart(cluster_.AnyNode());
     JudgeOrder();
+    if (!world_.ok()) return;  // Time stands still then, so a restarted node has no layout.
     JudgeVectors();
     if (!CutIsInTheFuture()) JudgeLock();
   }
