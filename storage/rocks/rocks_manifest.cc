@@ -74,8 +74,8 @@ class ManifestFileSystem final : public rocksdb::FileSystemWrapper {
 // NewCompositeEnv would drop the clock and the threads of `base`.
 class ManifestEnv final : public rocksdb::EnvWrapper {
  public:
-  explicit ManifestEnv(rocksdb::Env& base) : EnvWrapper(&base) {
-    file_system_ = std::make_shared<ManifestFileSystem>(base.GetFileSystem());
+  ManifestEnv(rocksdb::Env& base, const std::shared_ptr<rocksdb::FileSystem>& files) : EnvWrapper(&base) {
+    file_system_ = std::make_shared<ManifestFileSystem>(files);
     system_clock_ = base.GetSystemClock();
   }
   const char* Name() const override { return "ManifestEnv"; }
@@ -88,8 +88,9 @@ class ManifestEnv final : public rocksdb::EnvWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> GuardManifest(rocksdb::Env& base) {
-  return std::make_unique<ManifestEnv>(base);
+std::unique_ptr<rocksdb::Env> GuardManifest(rocksdb::Env& base,
+                                            const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return std::make_unique<ManifestEnv>(base, files);
 }
 
 }  // namespace gyre

@@ -18,13 +18,14 @@
 
 namespace gyre {
 
-// Returns an Env that does what `base` does, except that
+// Returns an Env that does what `base` does, with `files` as its file system, except that
 //   - it refuses to delete a MANIFEST that CURRENT names, or while CURRENT cannot be read;
 //   - it truncates a MANIFEST to its synced bytes when RocksDB closes it, as RocksDB does after a failed
 //   edit.
 // A MANIFEST that was spared remains until the next search for obsolete files after CURRENT has changed.
 //
 // `base` must outlive the result. Threads: any.
-std::unique_ptr<rocksdb::Env> GuardManifest(rocksdb::Env& base);
+std::unique_ptr<rocksdb::Env> GuardManifest(rocksdb::Env& base,
+                                            const std::shared_ptr<rocksdb::FileSystem>& files);
 
 }  // namespace gyre

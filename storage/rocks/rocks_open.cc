@@ -24,6 +24,7 @@
 #include "storage/rocks/rocks_memtable.h"
 #include "storage/rocks/rocks_order.h"
 #include "storage/rocks/rocks_owner.h"
+#include "storage/rocks/rocks_preallocation.h"
 #include "storage/rocks/rocks_pressure.h"
 
 namespace gyre {
@@ -290,7 +291,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
   family.sst_partitioner_factory = opened->fences;
   rocksdb::DBOptions database = DatabaseOptions(path, options);
-  opened->env = GuardManifest(*database.env);
+  opened->env = GuardManifest(*database.env, LimitPreallocation(database.env->GetFileSystem()));
   database.env = opened->env.get();
   database.rate_limiter = opened->pace;
   if (damaged) {
