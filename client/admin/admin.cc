@@ -199,13 +199,13 @@ absl::StatusOr<uint64_t> AdminClient::NowMs() {
 }
 
 absl::StatusOr<uint32_t> AdminClient::HiddenKeyspaces() {
-  const auto stubs = Reach();
+  const auto stubs = Reach(Prefer::kMajority);
   if (!stubs.ok()) return stubs.status();
   return (*stubs)->reached.topology().hidden_keyspaces();
 }
 
 absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {
-  const auto stubs = Reach();
+  const auto stubs = Reach(Prefer::kMajority);
   if (!stubs.ok()) return stubs.status();
   std::vector<KeyspaceInfo> keyspaces;
   v1::Topology& topology = *(*stubs)->reached.mutable_topology();
@@ -247,7 +247,7 @@ absl::StatusOr<Location> AdminClient::Locate(const std::string& keyspace, const 
 }
 
 absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& keyspace) {
-  const auto stubs = Reach();
+  const auto stubs = Reach(Prefer::kMajority);
   if (!stubs.ok()) return stubs.status();
   v1::CreateKeyspaceRequest request;
   v1::Keyspace& wire = *request.mutable_keyspace();
@@ -286,7 +286,7 @@ absl::StatusOr<KeyspaceResult> AdminClient::SetKeyspace(const KeyspaceChange& ch
   if (change.w) ToWire(*change.w, *request.mutable_w());
   if (change.ttl_ms) request.set_ttl_ms(*change.ttl_ms);
   if (change.strict) request.set_strict(*change.strict);
-  const auto reply = CallReached(Reach(), &v1::Admin::Stub::SetKeyspace, request);
+  const auto reply = CallReached(Reach(Prefer::kMajority), &v1::Admin::Stub::SetKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};
 }
@@ -294,7 +294,7 @@ absl::StatusOr<KeyspaceResult> AdminClient::SetKeyspace(const KeyspaceChange& ch
 absl::StatusOr<KeyspaceResult> AdminClient::DropKeyspace(const std::string& name) {
   v1::DropKeyspaceRequest request;
   request.set_name(name);
-  const auto reply = CallReached(Reach(), &v1::Admin::Stub::DropKeyspace, request);
+  const auto reply = CallReached(Reach(Prefer::kMajority), &v1::Admin::Stub::DropKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};
 }

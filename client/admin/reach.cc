@@ -8,6 +8,7 @@
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
 #include "client/base/endpoint.h"
+#include "client/transport/cluster/cluster_map.h"
 #include "gyre/admin.h"
 #include "proto/channel.h"
 
@@ -15,7 +16,9 @@ namespace gyre {
 inline namespace sdk_v1 {
 namespace {
 
-constexpr std::chrono::milliseconds kReachMax{1000};
+constexpr std::chrono::milliseconds kNextEndpointAfter{1000};
+// A call that reads a whole store may have a timeout of hours, which is not meant for its first answer.
+constexpr std::chrono::milliseconds kReachMax = std::chrono::minutes(1);
 constexpr int kAnswerBytesMax = 32 << 20;
 constexpr int kAdminPingTimeoutMs = 10'000;
 
@@ -42,9 +45,10 @@ class EndpointProbes {
     Probe& probe = probes_.emplace_back();
     probe.endpoint = endpoint;
     probe.credentials = ForOneNode(credentials);
-    probe.channel =
-        ChannelTo(endpoint, probe.credentials.channel,
-                  {.receive_bytes_max = kAnswerBytesMax, .keepalive_timeout_ms = kAdminPingTimeoutMs});
+    probe.channel = ChannelTo(endpoint, probe.credentials.channel,
+                              {.receive_bytes_max = kAnswerBytesMax,
+                               .keepalive_timeout_ms = kAdminPingTimeoutMs,
+                               .connect_ms = static_cast<int>(kReachMax.count())});
     probe.context.set_deadline(deadline);
     probe.call = v1::Kv::NewStub(probe.channel)->AsyncTopology(&probe.context, {}, &queue_);
     probe.call->Finish(&probe.reply, &probe.status, &probe);
@@ -67,11 +71,21 @@ class EndpointProbes {
   size_t pending_ = 0;
 };
 
+// False for a node that has joined no cluster.
+bool SeesMostMembers(const v1::Topology& topology) {
+  int balance = 0;
+  for (const v1::Node& node : NodesOfAllRegions(topology)) {
+    if (node.member() && !node.given_up()) balance += node.state() == v1::Node::UP ? 1 : -1;
+  }
+  return balance > 0;
+}
+
 }  // namespace
 
-// Endpoints are tried in order. The next one is asked after a failure, or after a quarter of the time left.
-// The earlier ones may then still answer, so neither a hung nor a distant node makes a short call fail.
-absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
+// Endpoints are tried in order. The next one is asked after a failure, or after a second or a quarter of the
+// time left, whichever is less. The earlier ones may then still answer, so neither a hung nor a distant node
+// makes a call fail.
+absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach(Prefer prefer) {
   if (absl::Status status = MayBlock(); !status.ok()) return status;
   const auto deadline = std::chrono::system_clock::now() + timeout_;
   absl::Status failure = absl::UnavailableError("there is no node to ask: give at least one endpoint");
@@ -89,23 +103,34 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
   if (!credentials.ok()) return credentials.status();
 
   EndpointProbes probes;
+  std::unique_ptr<Stubs> last_resort;  // the first node that answered, although it is not preferred
   for (size_t next = 0; next < endpoints.size() || probes.pending() > 0; ++next) {
     const auto now = std::chrono::system_clock::now();
     if (next < endpoints.size())
       probes.Start(endpoints[next], *credentials, std::min(deadline, now + kReachMax));
     const bool more = next + 1 < endpoints.size();
+    const auto move_on_at = std::min(now + (deadline - now) / 4, now + kNextEndpointAfter);
     EndpointProbes::Probe* const probe =
-        probes.Next(more ? now + (deadline - now) / 4 : EndpointProbes::WallTime::max());
+        probes.Next(more || last_resort != nullptr ? move_on_at : EndpointProbes::WallTime::max());
+    if (probe == nullptr && !more) break;
     if (probe == nullptr) continue;
     if (probe->status.ok()) {
-      return std::make_unique<Stubs>(Stubs{probe->channel, v1::Kv::NewStub(probe->channel),
-                                           v1::Admin::NewStub(probe->channel), deadline,
-                                           std::move(probe->reply), probe->endpoint});
+      auto stubs = std::make_unique<Stubs>(Stubs{probe->channel, v1::Kv::NewStub(probe->channel),
+                                                 v1::Admin::NewStub(probe->channel), deadline,
+                                                 std::move(probe->reply), probe->endpoint});
+      const v1::Topology& topology = stubs->reached.topology();
+      // A stale endpoint may lead to another cluster, whose keyspaces are not meant.
+      const uint64_t cluster = last_resort == nullptr ? 0 : last_resort->reached.topology().cluster_id();
+      if (cluster != 0 && cluster != topology.cluster_id()) continue;
+      if (prefer == Prefer::kFirst || SeesMostMembers(topology)) return stubs;
+      if (last_resort == nullptr) last_resort = std::move(stubs);
+      continue;
     }
     // A silent endpoint is reported in preference to those that refuse.
     const absl::Status why = NotReached(probe->endpoint, probe->credentials, probe->status);
     if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
   }
+  if (last_resort != nullptr) return last_resort;
   return AsUnreached(failure);
 }
 

@@ -31,7 +31,8 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   const std::string& address() const { return address_; }
 
   // What it answers, and what it was asked. Not to be touched while a command runs.
-  grpc::Status reached;  // of the call with which the SDK tries a node
+  grpc::Status reached;                                 // of the call with which the SDK tries a node
+  std::chrono::system_clock::duration time_to_reach{};  // that the last such call was allowed
   v1::ClusterStatusReply status;
   std::function<void(v1::ClusterStatusReply& next)>
       status_changes;  // told before each answer; nullptr: nobody
@@ -55,7 +56,9 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   int looks = 0;  // how often moves were asked for
 
  private:
-  grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest*, v1::TopologyReply* reply) override {
+  grpc::Status Topology(grpc::ServerContext* context, const v1::TopologyRequest*,
+                        v1::TopologyReply* reply) override {
+    time_to_reach = context->deadline() - std::chrono::system_clock::now();
     if (!status.topology().region().empty()) *reply->mutable_topology() = status.topology();
     return reached;
   }

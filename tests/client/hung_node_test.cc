@@ -50,7 +50,7 @@ TEST_F(HungNode, SoDoesRulesOf) {
   EXPECT_EQ(Connect({hung.address(), node.address()}).RulesOf("default").status(), absl::OkStatus());
 }
 
-// It gives each endpoint at most a second, so three of them would use up its timeout.
+// If it gave each endpoint a second, three of them would use up its timeout.
 TEST_F(HungNode, SoDoesTheAdminClient) {
   AdminClient admin({hung.address(), hung.address(), hung.address(), node.address()}, 3s, std::nullopt);
   EXPECT_EQ(admin.NowMs().status(), absl::OkStatus());

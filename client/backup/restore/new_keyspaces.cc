@@ -13,6 +13,8 @@ namespace {
 absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
   const absl::Time give_up = SteadyNow() + absl::FromChrono(access.timeout);
   for (;; absl::SleepFor(absl::Milliseconds(50))) {
+    // A hung node can use up the whole time in one round. The next round then finds that it is down.
+    const bool is_last_round = SteadyNow() > give_up;
     const absl::StatusOr<ClusterInfo> cluster = access.Status();
     if (!cluster.ok()) return cluster.status();
     absl::Status status = SideBySide(cluster->nodes.size(), [&](size_t i) {
@@ -22,7 +24,7 @@ absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
       if (seen.ok() && seen->layout_epoch >= epoch) return absl::OkStatus();
       return absl::UnavailableError("the new keyspaces have not reached all nodes yet; try again");
     });
-    if (status.ok() || SteadyNow() > give_up) return status;
+    if (status.ok() || is_last_round) return status;
   }
 }
 

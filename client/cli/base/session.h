@@ -58,6 +58,12 @@ struct Session {
   absl::StatusOr<ClusterInfo> ClusterStatus() const;
   // Asks that node alone.
   AdminClient AdminOf(const std::string& address) const { return AdminClient({address}, timeout, tls); }
+  // For commands that ask one node after the other. OK unless the node is said to be down, and also gives no
+  // answer within a fifth of the timeout.
+  absl::Status CheckNotGone(const NodeStatus& node) const {
+    if (node.state != "down") return absl::OkStatus();
+    return AdminClient({node.address}, timeout / 5, tls).NowMs().status();
+  }
 
   // One document, or one line of many, on stdout. All output shows control characters escaped on a terminal.
   void Print(const Json& document) const;

@@ -198,7 +198,8 @@ void Control(Session& session, const MovesControl& control) {
   for (const NodeStatus& node : info->nodes) {
     if (node.given_up) continue;
     // Also who is no member yet, for a plan that adds it is what may be meant; but it may as well be gone.
-    const bool told = !node.address.empty() && session.AdminOf(node.address).ControlMoves(control).ok();
+    const bool told = !node.address.empty() && session.CheckNotGone(node).ok() &&
+                      session.AdminOf(node.address).ControlMoves(control).ok();
     if (!told && node.member) {
       untold += (untold.empty() ? "" : ", ") + node.id;
     }

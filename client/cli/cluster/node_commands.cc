@@ -103,7 +103,9 @@ void Verify(Session& session, const NodeFlags& flags) {
     ProgressLine progress;
     progress.Show(session.labels.InText("verifying node " + node.id), verified + report.size(),
                   nodes->size());
-    const auto one = AdminForLongWork(session, node).NodeVerify();
+    const absl::Status there = session.CheckNotGone(node);
+    const absl::StatusOr<Verification> one =
+        there.ok() ? AdminForLongWork(session, node).NodeVerify() : there;
     if (!one.ok()) {
       if (report.empty() || absl::IsDataLoss(one.status())) code = one.status().code();
       report.emplace_back(LongWorkFailed(node, one.status()).message());
@@ -140,7 +142,8 @@ void CompactNodes(Session& session, const NodeFlags& flags) {
   Json all = Json::array();
   for (const NodeStatus& node : *nodes) {
     AdminClient admin = session.AdminOf(node.address);
-    absl::StatusOr<Compaction> now = admin.NodeCompact(/*start=*/true);
+    const absl::Status there = session.CheckNotGone(node);
+    absl::StatusOr<Compaction> now = there.ok() ? admin.NodeCompact(/*start=*/true) : there;
     const uint64_t before = now.ok() ? now->bytes : 0;
     while (now.ok() && !now->ended) {
       Pause(kCompactionLookEvery);

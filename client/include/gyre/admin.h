@@ -295,8 +295,9 @@ class NodeBackup;  // client/admin/admin_backup.h, which is not installed
 /// UNAUTHENTICATED or PERMISSION_DENIED when certificates do not suffice.
 class GYRE_EXPORT AdminClient {
  public:
-  /// The first of `endpoints` (HOST:PORT) that answers is asked. Without `tls` there is no encryption and no
-  /// authentication.
+  /// The first of `endpoints` (HOST:PORT) that answers is asked. Calls that list or change keyspaces prefer
+  /// one that reaches most members. A call waits for a node's first answer until `timeout`, but at most for a
+  /// minute. Without `tls` there is no encryption and no authentication.
   AdminClient(std::vector<std::string> endpoints, std::chrono::milliseconds timeout,
               std::optional<TlsFiles> tls);
   ~AdminClient();
@@ -396,8 +397,10 @@ class GYRE_EXPORT AdminClient {
  private:
   friend struct WireStatus;
   struct Stubs;
+  /// kMajority passes over a node that sees at most half of the members, if another endpoint sees more.
+  enum class Prefer : uint8_t { kFirst, kMajority };
   /// A channel to an endpoint that answered just now.
-  absl::StatusOr<std::unique_ptr<Stubs>> Reach();
+  absl::StatusOr<std::unique_ptr<Stubs>> Reach(Prefer prefer = Prefer::kFirst);
 
   const std::vector<std::string> endpoints_;
   const std::chrono::milliseconds timeout_;

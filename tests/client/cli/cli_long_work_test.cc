@@ -72,6 +72,13 @@ TEST_F(LongWorkTest, ALongerTimeoutIsNotAdvisedForANodeThatIsSilent) {
             "gyre: node b: node " + nodes[1].address() + " did not answer in time (DEADLINE_EXCEEDED)\n");
 }
 
+TEST_F(LongWorkTest, ANodeThatIsSaidToBeDownGetsLittleTimeToAnswer) {
+  nodes[0].status.mutable_topology()->mutable_nodes(1)->set_state(v1::Node::DOWN);
+  nodes[1].reached = {grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"};
+  EXPECT_EQ(Gyre({"node", "verify"}), kUnavailable);
+  EXPECT_LT(nodes[1].time_to_reach, std::chrono::seconds(2));
+}
+
 TEST_F(LongWorkTest, RepairNamesANodeThatStillRefills) {
   nodes[0].status.mutable_topology()->mutable_nodes(1)->mutable_facts()->set_filling(true);
   EXPECT_EQ(Gyre({"cluster", "repair", "--wait"}), kDone);
