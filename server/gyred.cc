@@ -10,6 +10,7 @@
 
 #include "proto/support/queued_log.h"
 #include "server/console/console.h"
+#include "server/core/layout/active_members.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/node_config.h"
 #include "server/datadir/identity.h"
@@ -32,6 +33,7 @@
 #include "server/node_sizes.h"
 #include "server/observe/healed_rows.h"
 #include "server/observe/http.h"
+#include "server/observe/isolation_watch.h"
 #include "server/observe/log.h"
 #include "server/observe/node_metrics.h"
 #include "server/observe/partition_watch.h"
@@ -125,7 +127,11 @@ class RunningNode : public Gyred {
   ControlThread::Hooks MembershipHooks();
   void Joined(const Layouts& layouts);
   void Removed(const std::string& why);
-  absl::Status TellReady();
+  struct Probes {
+    absl::Status ready;
+    absl::Status serving;
+  };
+  Probes UpdateProbes();
   absl::Status DiskAnswers(std::chrono::seconds within) const;
   Liveness LivenessOf(NodeId node) const;
 
@@ -191,7 +197,8 @@ class RunningNode : public Gyred {
   std::unique_ptr<RpcServers> servers_;
   std::unique_ptr<Console> console_;
   std::optional<ShareTimer> share_timer_;  // once there has been a limit
-  absl::Mutex ready_mutex_;
+  absl::Mutex probes_mutex_;
+  IsolationWatch isolation_ ABSL_GUARDED_BY(probes_mutex_);
   bool drained_ = false;
   mutable absl::Mutex end_mutex_;
   absl::Status end_ ABSL_GUARDED_BY(end_mutex_);
@@ -358,12 +365,13 @@ absl::Status RunningNode::Serve() {
   }
   http_.Ask({.console = console,
              .metrics = [this] { return metrics_.Text(); },
-             .ready = [this] { return TellReady(); },
+             .ready = [this] { return UpdateProbes().ready; },
              .is_member =
                  [this] {
                    const Layouts layouts = state_.layouts();
                    return layouts.view != nullptr && layouts.HasMember(identity_.node());
-                 }});
+                 },
+             .serving = [this] { return UpdateProbes().serving; }});
   return absl::OkStatus();
 }
 
@@ -390,19 +398,30 @@ Liveness RunningNode::LivenessOf(NodeId node) const {
   return liveness;
 }
 
-// /readyz and gRPC's health service report the same readiness. Tend refreshes it twice a second.
-absl::Status RunningNode::TellReady() {
-  const absl::MutexLock lock(&ready_mutex_);
+// The HTTP probes and gRPC's health service report the same. Tend refreshes them twice a second.
+RunningNode::Probes RunningNode::UpdateProbes() {
+  const absl::MutexLock lock(&probes_mutex_);
   absl::Status ready = watchdog_.alive();
   ready.Update(DiskAnswers(kDiskPatience));
   ready.Update(ReadinessOf(lane_stats_.Read()));
-  servers_->SetServing(ready.ok());
-  return ready;
+  absl::Status serving = ready;
+  if (const Layouts layouts = state_.layouts();
+      layouts.view != nullptr && layouts.HasMember(identity_.node())) {
+    const std::vector<NodeId> members = ActiveMembers(layouts);
+    const bool reaches_a_member = std::ranges::any_of(members, [this](NodeId member) {
+      return member != identity_.node() && links_.LivenessOf(member).state == Liveness::State::kUp;
+    });
+    serving.Update(isolation_.Look(clock_.Read().steady, members.size(), reaches_a_member));
+  } else {
+    serving.Update(IsNoMember());
+  }
+  servers_->SetHealth({.server = ready.ok(), .kv = serving.ok()});
+  return {ready, serving};
 }
 
 void RunningNode::Tend() {
   servers_->KeepPollerAwake();
-  TellReady().IgnoreError();
+  UpdateProbes();
   if (absl::Status stall = DiskAnswers(kDiskPatience); !stall.ok()) disk_.Stalls(std::move(stall));
   if (const std::shared_ptr<const View> view = state_.view()) {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
@@ -424,7 +443,7 @@ void RunningNode::Drain() {
   if (console_ != nullptr) console_->Stop();
   http_.Ask(NotReady("this node is going out of service"));
   if (servers_ != nullptr) {
-    servers_->SetServing(false);
+    servers_->SetHealth({});
     GiveNotice(*backend_);
   }
   entry_.Reach(Entry::Stage::kRefusing);

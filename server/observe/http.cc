@@ -48,10 +48,10 @@ class Server : public HttpServer {
     if (request.path == "/readyz") {
       absl::Status ready = hooks_.ready();
       if (request.query.contains("member") && !(hooks_.is_member && hooks_.is_member()))
-        ready.Update(
-            absl::UnavailableError("this node is no member: no plan has added it, or one has removed it"));
+        ready.Update(IsNoMember());
       return Probe(ready);
     }
+    if (request.path == "/servingz") return Probe(hooks_.serving ? hooks_.serving() : hooks_.ready());
     if (!hooks_.metrics) return Refusal(hooks_.ready());
     if (request.path == "/metrics")
       return {200, hooks_.metrics(), "text/plain; version=0.0.4; charset=utf-8"};

@@ -1,4 +1,4 @@
-// The HTTP side of a node: the console, /metrics, /livez, /readyz.
+// The HTTP side of a node: the console, /metrics, /livez, /readyz, /servingz.
 #pragma once
 
 #include <absl/status/status.h>
@@ -11,6 +11,11 @@
 
 namespace gyre {
 
+// What the probes say that only a member passes.
+inline absl::Status IsNoMember() {
+  return absl::UnavailableError("this node is no member: no plan has added it, or one has removed it");
+}
+
 // Serves from its own few threads between Start and its destruction, which waits for requests under way.
 class HttpServer {
  public:
@@ -19,7 +24,8 @@ class HttpServer {
     HttpListener::Handler console;         // all other paths; nullptr: it is for nobody
     std::function<std::string()> metrics;  // the body of /metrics; nullptr: 503, as there is no node to show
     std::function<absl::Status()> ready;   // /readyz says 200 when OK, else 503 and the message
-    std::function<bool()> is_member = nullptr;  // /readyz?member=1 also needs this; nullptr: it is none
+    std::function<bool()> is_member = nullptr;        // /readyz?member=1 also needs this; nullptr: it is none
+    std::function<absl::Status()> serving = nullptr;  // /servingz, in the same way; nullptr: as `ready`
   };
 
   // INVALID_ARGUMENT when `address` is no HOST:PORT; UNAVAILABLE when it cannot be listened on.

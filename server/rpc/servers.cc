@@ -54,7 +54,10 @@ absl::Status RpcServers::Listening::Open(const std::string& address, const Optio
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);        // peers ping every second
   server = builder.BuildAndStart();
   if (server == nullptr) return absl::UnavailableError("gRPC cannot serve on " + address);
-  if (for_clients) server->GetHealthCheckService()->SetServingStatus(false);  // or it says yes
+  if (for_clients) {  // Otherwise the first name would be serving, and the second unknown.
+    for (const char* name : {"", v1::Kv::service_full_name()})
+      server->GetHealthCheckService()->SetServingStatus(name, false);
+  }
   acceptor->Start(std::move(handler));
   return absl::OkStatus();
 }
@@ -72,9 +75,11 @@ absl::StatusOr<std::unique_ptr<RpcServers>> RpcServers::Start(Backend& backend, 
   return servers;
 }
 
-void RpcServers::SetServing(bool serving) {
-  if (std::exchange(serving_, serving) == serving) return;  // or who watches would be told again
-  client_port_.server->GetHealthCheckService()->SetServingStatus(serving);
+void RpcServers::SetHealth(Health health) {
+  grpc::HealthCheckServiceInterface& service = *client_port_.server->GetHealthCheckService();
+  const Health before = std::exchange(health_, health);  // gRPC would repeat an unchanged state to watchers.
+  if (health.server != before.server) service.SetServingStatus("", health.server);
+  if (health.kv != before.kv) service.SetServingStatus(v1::Kv::service_full_name(), health.kv);
 }
 
 void RpcServers::Stop() {

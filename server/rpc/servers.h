@@ -33,9 +33,13 @@ class RpcServers {
   static absl::StatusOr<std::unique_ptr<RpcServers>> Start(Backend& backend, const Options& options);
   ~RpcServers() { Stop(); }
 
+  struct Health {
+    bool server = false;  // for the empty service name, as /readyz
+    bool kv = false;      // for "gyre.v1.Kv", as /servingz
+  };
   // What grpc.health.v1.Health says at the client port from now on; at first, that this node does not serve.
   // One thread at a time.
-  void SetServing(bool serving);
+  void SetHealth(Health health);
   // To be called twice a second, by one thread. Gossip would do as well, but a node may have no living peer.
   void KeepPollerAwake() { nudge_.Nudge(); }
   // No new calls; those under way may end for a moment, then they are cancelled. Idempotent. The lane must
@@ -59,7 +63,7 @@ class RpcServers {
   Listening peer_port_;
   std::unique_ptr<ParkedPoller> parked_;
   PollerNudge nudge_;
-  bool serving_ = false;  // as last told
+  Health health_;  // as last told
 };
 
 }  // namespace gyre

@@ -228,10 +228,11 @@ class Node:
         status, said = self.http("/readyz")
         return status == 200 or "fills its store" in said
 
-    def health(self):
-        """What grpc.health.v1.Health says of the whole server."""
+    def health(self, service=b""):
+        """What grpc.health.v1.Health says of a service, or of the whole server."""
         check = self.channel(self.client_port).unary_unary("/grpc.health.v1.Health/Check")
-        return {b"\x08\x01": "SERVING", b"\x08\x02": "NOT_SERVING"}[check(b"", timeout=CALL_SECONDS)]
+        request = bytes([0x0A, len(service)]) + service
+        return {b"\x08\x01": "SERVING", b"\x08\x02": "NOT_SERVING"}[check(request, timeout=CALL_SECONDS)]
 
     def wait_serving(self, seconds=READY_SECONDS):
         wait_until(f"node {self.index} serves", self.serves, seconds)

@@ -46,6 +46,7 @@ class Reset(ClusterTest):
         wait_known(self.cluster, [self.leaver])
         self.assertNotEqual(id_of(self.leaver), self.old)
         self.assertEqual([node.http("/readyz?member=1")[0] for node in (self.others[0], self.leaver)], [200, 503])
+        self.assertEqual([node.http("/servingz")[0] for node in (self.others[0], self.leaver)], [200, 503])
 
     def test_a_store_is_erased_after_its_hand_over_and_not_before(self):
         self.write()
