@@ -85,7 +85,7 @@ void CommitThread::CommitNow(Batch batch) {
     failures_.fetch_add(1, std::memory_order_relaxed);
     recounting_ = true;
     failed_ = true;
-    SetHealth({status});
+    SetHealth(HealthOfFailure(status));
   }
   if (!rows.empty()) written_at_ = begun;
   bytes_since_watch_ += bytes;
@@ -223,7 +223,7 @@ void CommitThread::WatchDisk() {
   if (health.status.ok() && now < shortage_.until)
     health = {shortage_.status, StoreHealth::Takes::kRepairs, health.hints_yield};
   if (failed_ && space.free_bytes >= space.budget.restart) {
-    if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth({std::move(status)});
+    if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth(HealthOfFailure(status));
     failed_ = false;
     recounting_ = true;
   }

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "storage/format/failure_reason.h"
+
 namespace gyre {
 
 StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, const SpaceBudget& budget) {
@@ -14,13 +16,17 @@ StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, const Sp
                       : free_bytes >= budget.tombstones ? Takes::kTombstones
                       : free_bytes >= budget.erasures() ? Takes::kErasures
                                                         : Takes::kNothing;
-  return {
+  const absl::Status full =
       absl::ResourceExhaustedError("the disk of " + path + " has only " + std::to_string(free_bytes >> 20) +
                                    " MiB free, less than the reserve of " +
                                    std::to_string(budget.puts >> 20) + " MiB (limits.disk_reserve_bytes); " +
                                    (takes < Takes::kDeletes ? "wait for compactions" : "delete keys") +
-                                   " or make space, as gyre cluster status advises"),
-      takes, /*hints_yield=*/true};
+                                   " or make space, as gyre cluster status advises");
+  return {WithFailureReason(full, FailureReason::kDiskFull), takes, /*hints_yield=*/true};
+}
+
+StoreHealth HealthOfFailure(const absl::Status& error) {
+  return {absl::IsResourceExhausted(error) ? WithFailureReason(error, FailureReason::kDiskFull) : error};
 }
 
 StoreHealth HealthOfOverload(const std::string& path) {

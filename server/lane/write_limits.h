@@ -15,6 +15,9 @@ namespace gyre {
 // `path`: of the store, for the message.
 StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, const SpaceBudget& budget);
 
+// For a store that has failed to write with `error`.
+StoreHealth HealthOfFailure(const absl::Status& error);
+
 // For a store whose Engine::Backlog::pressure has reached 1.
 StoreHealth HealthOfOverload(const std::string& path);
 

@@ -17,7 +17,9 @@ enum class FailureReason : uint8_t {
   kForeignContext,
   kTooFewMembers,
   kNeedsZones,
-  kRelayFailed
+  kRelayFailed,
+  kDiskFull,
+  kReplicaExhausted
 };
 
 inline constexpr char kFailureReasonPayload[] = "gyre/failure-reason";

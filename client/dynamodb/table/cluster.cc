@@ -27,6 +27,8 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
     case Reason::kForeignContext:
     case Reason::kNeedsZones:
     case Reason::kRelayFailed:
+    case Reason::kDiskFull:
+    case Reason::kReplicaExhausted:
     case Reason::kUntold:
       break;
   }

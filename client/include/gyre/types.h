@@ -214,6 +214,9 @@ enum class Reason : uint8_t {
   kTooFewMembers,   ///< with FAILED_PRECONDITION: a linearizable keyspace's N exceeds the number of members
   kNeedsZones,      ///< with FAILED_PRECONDITION: the plan needs zones that separate the machines
   kRelayFailed,     ///< with UNAVAILABLE: a node was reached, but could not relay a watch's poll
+  // Nodes before 0.7 give none of the following, and linearizable keyspaces never do.
+  kDiskFull,  ///< with RESOURCE_EXHAUSTED: the disk of the last node that coordinated the write is full
+  kReplicaExhausted,  ///< with UNKNOWN: a replica that the write needed is full or overloaded
 };
 
 /// For a call that reached too few replicas: how many answered, and how many were needed.

@@ -29,7 +29,8 @@ absl::Status WriteTimedOut(const Quorum& quorum) {
 absl::Status WriteLost(const Quorum& quorum, NodeId exhausted) {
   std::string why = CountText(quorum) + "confirmed the write and too many of the others failed";
   if (exhausted) why += " (node " + ToString(exhausted) + " has a full disk, or is overloaded)";
-  return WithAcks(OutcomeUnknown(why), CountsOf(quorum));
+  return WithFailureReason(WithAcks(OutcomeUnknown(why), CountsOf(quorum)),
+                           exhausted ? FailureReason::kReplicaExhausted : FailureReason::kUntold);
 }
 
 absl::Status ShutsDown() {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/format/failure_reason.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -19,7 +20,8 @@ absl::Status LocalCopy::CheckWritable(const Turn& turn) const {
   const absl::Status& health =
       request_.is_delete() ? replica_.disk().room_for_deletes() : replica_.disk().room();
   if (health.ok()) return absl::OkStatus();
-  return {health.code(), "node " + ToString(turn.self) + " refuses writes: " + std::string(health.message())};
+  const std::string why = "node " + ToString(turn.self) + " refuses writes: " + std::string(health.message());
+  return WithFailureReason({health.code(), why}, FailureReasonOf(health));
 }
 
 absl::StatusOr<LocalCopy::Load> LocalCopy::LoadBase(const Turn& turn, OpId op, const ReplicaSet& replicas,
