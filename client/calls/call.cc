@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/base/callbacks.h"
+#include "client/transport/failover/client_statistics.h"
 #include "client/transport/found.h"
 #include "gyre/client.h"
 
@@ -76,9 +77,32 @@ bool Call::IsExactWrite() const {
 
 // A node that loses the link to a write's coordinator answers UNKNOWN, and has no acknowledgements to report.
 bool Call::WasLostByForwarder(const AttemptResult& result) {
-  const RetrySafety safety = history().safety;
   return absl::IsUnknown(result.status) && !AcknowledgementsOf(result.status) && first_attempt_ &&
-         !plan_.may_have_effect() && safety != RetrySafety::kUnsafe && safety != RetrySafety::kUnprotected;
+         !plan_.may_have_effect() && IsRepeatable(history().safety);
+}
+
+// For a node's fault that would end the call. Takes from the budget if it returns true. REQUIRES: `tried_`
+// includes that node.
+bool Call::MayRetryAfterFault(const absl::Status& status) {
+  ClientStatistics* const statistics = history().statistics;
+  if (statistics == nullptr || retries_after_faults_ == kRetriesAfterFaultsMax) return false;
+  const bool is_safe = ReasonOf(status) == Reason::kDiskFull ||
+                       (absl::IsUnknown(status) && first_attempt_ && IsRepeatable(history().safety));
+  // An error just before the deadline is the node's own timeout, which suggests overload.
+  if (!is_safe || deadline_ - connection_->Now() < settings_.timeout / 8) return false;
+  if (!connection_->Pick(request_, tried_)) return false;
+  // Trials are rare anyway, and would use up the budget of a client that makes few calls.
+  return history().is_trial || statistics->budget.Spend(FailoverBudget::kReservedForHangs);
+}
+
+void Call::JudgeNodes(bool served) {
+  if ((faults_.empty() && !history().is_trial) || history().statistics == nullptr) return;
+  OutlierDetector& outliers = history().statistics->outliers;
+  const TimePoint now = connection_->Now();
+  if (!served) return faults_.Failed(AccessOf(request_), now, outliers);
+  // Only the preferred node gets trials. Another one proves itself by serving a retry.
+  if (!std::holds_alternative<DeleteRequest>(request_)) outliers.Readmit(peer_, AccessOf(request_), now);
+  faults_.Served(peer_, AccessOf(request_), now, outliers);
 }
 
 // The attempt has missed its timestamp limit, and changed nothing. Its node responds, so it gets the next
@@ -113,12 +137,21 @@ void Call::Done(AttemptResult result) {
   if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
   if (result.refusal || IsExactWrite()) plan_.Exact();
   if (history().safety == RetrySafety::kSafe) plan_.Repeatable();
+  const bool is_fault = IsNodeFault(result);
+  if (is_fault) faults_.Add(peer_, history().is_excused);
   if (WasLostByForwarder(result)) result.fate = Fate::kLost;
   if (result.fate == Fate::kLost) history().NoteLost();
   const NextStep next = plan_.After(result.fate, result.status);
-  if (next == NextStep::kFinish) return End(plan_.Final());
   if (next == NextStep::kSameNode) return Later(next);
   tried_.push_back(peer_);
+  if (next == NextStep::kFinish) {
+    if (!is_fault || result.fate != Fate::kAnswered || !MayRetryAfterFault(result.status))
+      return End(plan_.Final());
+    ++retries_after_faults_;
+    if (absl::IsUnknown(result.status)) history().NoteLost();
+    plan_.GoOnElsewhere();
+    return Later(NextStep::kOtherNode);
+  }
   // A node that could not be reached costs no wait.
   if (result.fate == Fate::kNotSent) return AttemptElsewhere();
   Later(next);
@@ -185,6 +218,8 @@ void Call::End(absl::Status status) {
 }
 
 void Call::Conclude(absl::StatusOr<Reply> reply) {
+  // A condition that does not hold is a result, too.
+  JudgeNodes(/*served=*/reply.ok() || absl::IsAborted(reply.status()));
   ticket_.End([&] {
     if (!settings_.races) TellEnd(reply.status(), deadline_ - settings_.timeout);
     Finish(std::move(reply));

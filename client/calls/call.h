@@ -11,6 +11,7 @@
 #include "client/calls/retry.h"
 #include "client/calls/tracker.h"
 #include "client/transport/failover/attempt_history.h"
+#include "client/transport/failover/call_faults.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -52,9 +53,12 @@ class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Cal
   // Nodes tried in one round; also bounds how deep refused attempts nest.
   static constexpr size_t kRoundMax = 8;
   static constexpr size_t kAskedMax = 8;
+  static constexpr uint8_t kRetriesAfterFaultsMax = 2;  // enough for all of three replicas
 
   bool IsExactWrite() const;
   bool WasLostByForwarder(const AttemptResult& result);
+  bool MayRetryAfterFault(const absl::Status& status);
+  void JudgeNodes(bool served);
   void Resend(const absl::Status& status, uint64_t needed_ms);
   void Attempt(PeerId peer);
   void AttemptElsewhere();
@@ -75,6 +79,8 @@ class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Cal
   std::optional<TimePoint> first_attempt_;
   TimePoint deadline_;
   uint32_t attempts_ = 0;
+  uint8_t retries_after_faults_ = 0;
+  CallFaults faults_;
   TimePoint attempt_begun_;
   std::string slow_request_;  // of the last attempt
   std::atomic<PeerId> peer_{0};

@@ -57,6 +57,13 @@ NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
   return NextStep::kOtherNode;
 }
 
+void RetryPlan::GoOnElsewhere() {
+  hurry_ = true;
+  if (!absl::IsUnknown(last_)) return;
+  may_have_effect_ = true;
+  if (unknown_.ok()) unknown_ = last_;
+}
+
 NextStep RetryPlan::AfterRound() {
   hurry_ = false;
   if (round_unreached_) {
@@ -70,6 +77,7 @@ NextStep RetryPlan::AfterRound() {
 }
 
 absl::Status RetryPlan::Final() const {
+  if (!unknown_.ok()) return unknown_;
   const absl::StatusCode code = last_.code();
   if (may_have_effect_ && code == absl::StatusCode::kDeadlineExceeded) return AtDeadline();
   if (!may_have_effect_ || code == absl::StatusCode::kOk || code == absl::StatusCode::kUnknown) {
@@ -81,6 +89,7 @@ absl::Status RetryPlan::Final() const {
 }
 
 absl::Status RetryPlan::AtDeadline() const {
+  if (!unknown_.ok()) return unknown_;
   if (may_have_effect_) {
     return absl::DeadlineExceededError("outcome unknown: the write was sent and no answer came in time");
   }

@@ -36,6 +36,9 @@ class RetryPlan {
 
   // Takes the result of an attempt (but not its reply).
   NextStep After(Fate fate, const absl::Status& status);
+  // After has ended the call for a node's answer, but the caller asks another node, without a delay. If that
+  // answer was UNKNOWN, it remains the call's error, unless an attempt succeeds.
+  void GoOnElsewhere();
   // There is no other node left to try in this round. Rounds are counted only where every node refused: a
   // silent one may still speak.
   NextStep AfterRound();
@@ -67,6 +70,7 @@ class RetryPlan {
   int unreached_rounds_ = 0;
   int waits_ = 0;
   absl::Status last_;
+  absl::Status unknown_;      // see GoOnElsewhere
   absl::Status unavailable_;  // the last UNAVAILABLE; a node's own word before that of a connection
 };
 

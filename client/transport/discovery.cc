@@ -21,6 +21,7 @@ constexpr milliseconds kUnwellAgeMax{3000};  // of a topology that shows a node 
 constexpr milliseconds kAvoidFirst{1000};    // a node that failed, doubled with each further failure
 constexpr milliseconds kAvoidMax{8000};
 constexpr int kPausePerStall = 20;  // so long a node is left alone for each moment that it kept calls waiting
+constexpr size_t kEjectedSkippedMax = 4;  // for one attempt
 // If nodes show only older layouts for so long, the whole cluster was set back to an earlier copy.
 constexpr milliseconds kBehindMax{30'000};
 
@@ -97,12 +98,43 @@ std::shared_ptr<Peer> Discovery::PeerOf(PeerId id) {
   return PeerAt(id);
 }
 
+std::optional<PeerId> Discovery::BestFor(const Request& request, std::span<const PeerId> avoid,
+                                         TimePoint now) {
+  const size_t in_flight = environment_.in_flight->load(std::memory_order_relaxed);
+  return routes_.ForCall(request, avoid, now, in_flight, [&](PeerId id) { return PeerAt(id)->load(now); });
+}
+
+// An ejected node keeps the call if the alternative is hung or unreachable, or if its trial is due.
+PeerId Discovery::UnlessEjected(PeerId best, const Request& request, std::span<const PeerId> avoid,
+                                TimePoint now) {
+  OutlierDetector& outliers = environment_.statistics->outliers;
+  const Access access = AccessOf(request);
+  if (!outliers.IsEjected(best, access, now)) return best;
+  std::vector<PeerId> skipped(avoid.begin(), avoid.end());
+  PeerId other = best;
+  do {
+    skipped.push_back(other);
+    const std::optional<PeerId> next = BestFor(request, skipped, now);
+    if (!next || book_.IsAvoided(*next, now) || skipped.size() > avoid.size() + kEjectedSkippedMax)
+      return best;
+    other = *next;
+  } while (outliers.IsEjected(other, access, now));
+  WriteConditions conditions;
+  if (const auto* const put = std::get_if<PutRequest>(&request)) {
+    conditions = keyspaces_->Of(put->keyspace);
+    conditions.cluster_ms = clocks().TimestampAt(now, 0);
+  }
+  const bool is_trial =
+      avoid.empty() && SuitsTrial(request, conditions) && outliers.BeginTrial(best, access, now);
+  return is_trial ? best : other;
+}
+
 std::optional<PeerId> Discovery::Pick(const Request& request, std::span<const PeerId> avoid) {
   std::unique_lock lock(mutex_);
   const TimePoint now = Clock::now();
-  const size_t in_flight = environment_.in_flight->load(std::memory_order_relaxed);
-  const auto load_of = [&](PeerId id) { return PeerAt(id)->load(now); };
-  std::optional<PeerId> peer = routes_.ForCall(request, avoid, now, in_flight, load_of);
+  std::optional<PeerId> peer = BestFor(request, avoid, now);
+  if (peer && environment_.statistics->outliers.any_ejected())
+    peer = UnlessEjected(*peer, request, avoid, now);
   // A call that has given up waiting for one connection must not wait for another. Nor should any call wait
   // for a node that has just failed, which is the best choice only if all members have.
   const bool has_moved = !avoid.empty() && PeerAt(avoid.back())->IsProbing();
@@ -340,6 +372,7 @@ std::vector<std::shared_ptr<Peer>> Discovery::Follow(const v1::Topology& topolog
   keyspaces_ = std::make_shared<KeyspaceKinds>(topology);
   for (const std::shared_ptr<Peer>& peer : peers_) peer->SetKeyspaces(keyspaces_);
   environment_.congestion->SetMembers(routes_.map().members.size());
+  environment_.statistics->outliers.SetMembers(routes_.map().members.size());
   // Across a cut link all near nodes look down. So the first of them that answers has to send its own view.
   layout_digest_ = RegionOrDefault(topology.region()) == region ? topology.layout_digest() : "";
   topology_at_ = Clock::now();

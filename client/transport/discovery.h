@@ -61,8 +61,10 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   void PingOthers(PeerId silent, const std::function<void()>& answered) override;
 
  private:
-  // REQUIRES, for these seven: mutex_ is held.
+  // REQUIRES, for these nine: mutex_ is held.
   const std::shared_ptr<Peer>& PeerAt(PeerId id);
+  std::optional<PeerId> BestFor(const Request& request, std::span<const PeerId> avoid, TimePoint now);
+  PeerId UnlessEjected(PeerId best, const Request& request, std::span<const PeerId> avoid, TimePoint now);
   bool MayReplaceCluster(PeerId stranger) const;
   bool ReplacesCluster(PeerId stranger) const;
   bool IsOutdated(const v1::Topology& topology);

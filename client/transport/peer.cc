@@ -46,6 +46,9 @@ absl::Status Peer::Admit(size_t bytes, TimePoint now) const {
 
 void Peer::Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection::SendOptions options) {
   const size_t bytes = WireBytes(exchange->request());
+  OutlierDetector& outliers = environment_.statistics->outliers;
+  exchange->history().is_trial =
+      outliers.any_ejected() && outliers.TakeTrial(id_, AccessOf(exchange->request()));
   std::unique_lock lock(mutex_);
   const TimePoint now = Clock::now();
   if (absl::Status refusal = Admit(bytes, now); !refusal.ok()) {
@@ -140,7 +143,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
       // Late answers, of calls that have expired, find nothing.
       Outstanding::Entry entry = outstanding_.Take(reply.id());
       if (entry.exchange == nullptr) continue;
-      policy_.Answered(entry, now);
+      policy_.Answered(entry, /*succeeded=*/reply.code() == 0, now);
       queue_.NoteAnswered(entry);
       environment_.congestion->NoteAnswered(entry.exchange->request(), now - entry.sent_at);
       answered.emplace_back(std::move(entry.exchange), &reply);

@@ -45,7 +45,7 @@ class FailoverPolicyTest : public testing::Test {
     return call;
   }
   void Answer(const CallPtr& call) {
-    policy.Answered(calls.Take(call->id), now);
+    policy.Answered(calls.Take(call->id), /*succeeded=*/true, now);
     policy.BatchAnswered(now);
     heard_at = now;
   }
@@ -119,6 +119,40 @@ TEST_F(FailoverPolicyTest, UnderLastWriteWinsOnlyAProtectedPutLeaves) {
     conditions.limits_enforced = false;
     EXPECT_EQ(Stay(PutRequest{}, 6s), 6000);
   }
+}
+
+TEST_F(FailoverPolicyTest, ATrialLeavesAfterAThirdOfItsTimeoutAndNeedsNoBudget) {
+  ping_takes = 1ms;
+  for (int i = 0; i < FailoverBudget::kInitialFailovers; ++i) ASSERT_TRUE(statistics.budget.Spend());
+  statistics.outliers.Eject(0, Access::kRead, OutlierDetector::Evidence::kServedElsewhere, now);
+  const CallPtr other = Send(GetRequest{});
+  const auto trial = std::make_shared<FakeCall>();
+  trial->asked = GetRequest{};
+  trial->history().is_trial = true;
+  SendAgain(trial, 480ms);
+  Run(480ms);
+  EXPECT_EQ(trial->left_at_ms, 160);
+  EXPECT_EQ(other->left_at_ms, 480);
+}
+
+TEST_F(FailoverPolicyTest, ASuccessOfTheSameKindExcusesATimeout) {
+  ping_takes = 1ms;
+  const CallPtr get = Send(GetRequest{});
+  const CallPtr put = Send(PutRequest{});
+  Run(1ms);
+  Answer(Send(GetRequest{}));
+  Run(480ms);
+  EXPECT_TRUE(get->history().is_excused);
+  EXPECT_FALSE(put->history().is_excused);
+}
+
+TEST_F(FailoverPolicyTest, SoDoesAShortWait) {
+  ping_takes = 1ms;
+  const CallPtr hasty = Send(PutRequest{}, 40ms);
+  const CallPtr patient = Send(PutRequest{}, 60ms);
+  Run(60ms);
+  EXPECT_TRUE(hasty->history().is_excused);
+  EXPECT_FALSE(patient->history().is_excused);
 }
 
 TEST_F(FailoverPolicyTest, ANodeThatAnswersPingsGetsTheAttemptsTimeout) {

@@ -9,6 +9,8 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
+struct ClientStatistics;
+
 // An attempt that the client has abandoned may still be applied, long after its retry and the caller's next
 // write. So every attempt of a write carries a *timestamp limit*, and its coordinator refuses it rather than
 // give it a higher timestamp. A retry gets a timestamp above the limits of the attempts before it.
@@ -19,7 +21,10 @@ struct AttemptHistory {
   // Of the last attempt that was sent.
   RetrySafety safety = RetrySafety::kUnsafe;
   uint64_t limit_ms = 0;
-  TimePoint limit_at;  // When the cluster's time reaches `limit_ms`.
+  TimePoint limit_at;       // When the cluster's time reaches `limit_ms`.
+  bool is_trial = false;    // See outlier_detector.h.
+  bool is_excused = false;  // It has failed, but that says little about its node. See CallFaults::Add.
+  ClientStatistics* statistics = nullptr;  // Of the gRPC connection, and valid as long as that is.
 
   // The highest limit of the attempts whose outcome is unknown.
   uint64_t floor_ms = 0;

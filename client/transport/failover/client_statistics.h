@@ -1,4 +1,5 @@
-// What the failover policies of all nodes of one client share: the observed latency, and the budget.
+// What the failover policies of all nodes of one client share: the observed latency, the budget, and the
+// outliers.
 //
 // Thread-safe, except that one of two simultaneous samples or earnings may be lost.
 #pragma once
@@ -7,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "client/transport/failover/outlier_detector.h"
 #include "gyre/connection.h"
 
 namespace gyre {
@@ -35,20 +37,23 @@ class ObservedLatency {
   std::atomic<Duration> value_{};
 };
 
-// A token bucket for early failovers. Only answers refill it, so an overloaded cluster earns few.
+// A token bucket for early failovers, and for retries after a final error. Only answers refill it, so an
+// overloaded cluster earns few.
 class FailoverBudget {
  public:
   static constexpr int64_t kAnswersPerFailover = 16;
   static constexpr int64_t kInitialFailovers = 100;
   static constexpr int64_t kSavedFailoversMax = 1000;
+  // Retries after errors leave so many, because a node may hang while all disks are full.
+  static constexpr int64_t kReservedForHangs = 50;
 
   void Earn(int64_t answers) {
     if (answers_.load(std::memory_order_relaxed) < kSavedFailoversMax * kAnswersPerFailover)
       answers_ += answers;
   }
-  // Returns false, and takes nothing, if the budget is used up.
-  bool Spend() {
-    if (answers_.fetch_sub(kAnswersPerFailover) >= kAnswersPerFailover) return true;
+  // Returns false, and takes nothing, if fewer than `reserve` failovers would be left.
+  bool Spend(int64_t reserve = 0) {
+    if (answers_.fetch_sub(kAnswersPerFailover) >= (reserve + 1) * kAnswersPerFailover) return true;
     answers_ += kAnswersPerFailover;
     return false;
   }
@@ -61,6 +66,7 @@ struct ClientStatistics {
   ObservedLatency read_latency;
   ObservedLatency write_latency;
   FailoverBudget budget;
+  OutlierDetector outliers;
 };
 
 }  // namespace sdk_v1

@@ -18,13 +18,16 @@ milliseconds AttemptTimeoutOf(milliseconds timeout) {
   return std::min(timeout, std::max(milliseconds(1000), timeout / 3));
 }
 
+FailoverPolicy::Duration FailoverPolicy::LatencyOf(const Outstanding::Entry& call) const {
+  return (IsWriteRequest(call.exchange->request()) ? statistics_.write_latency : statistics_.read_latency)
+      .value();
+}
+
 // The detector waits twice this long, so however slow the answers are, the retry gets over half of the time.
 FailoverPolicy::Duration FailoverPolicy::PingPatience(const Outstanding::Entry& call, TimePoint now) const {
   constexpr Duration kLeast = milliseconds(10);
   constexpr Duration kMostIfFast = milliseconds(125);
-  const Duration latency =
-      (IsWriteRequest(call.exchange->request()) ? statistics_.write_latency : statistics_.read_latency)
-          .value();
+  const Duration latency = LatencyOf(call);
   const Duration time_left = call.last - now;
   return std::max({kLeast, std::min(time_left / 16, kMostIfFast), std::min(time_left / 6, latency)});
 }
@@ -84,6 +87,7 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
   calls_.NoteSent(call, stream, now);
 
   AttemptHistory& history = *call.history;
+  history.statistics = &statistics_;
   history.safety = RetrySafetyOf(call.exchange->request(), conditions);
   TimestampBounds bounds;
   if (conditions.cluster_ms != 0 && conditions.keyspace != KeyspaceKind::kLinearizable) {
@@ -96,17 +100,34 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
   }
   SetTimeouts(call, now);
   Queued(call.options.deadline);
+  if (history.is_trial) Queued(EarlyFailoverAt(call));
   return bounds;
 }
 
-void FailoverPolicy::Answered(const Outstanding::Entry& call, TimePoint now) {
+void FailoverPolicy::Answered(const Outstanding::Entry& call, bool succeeded, TimePoint now) {
   patience_.NoteAnswered(call);
   ++batch_.answers;
   const bool is_write = IsWriteRequest(call.exchange->request());
+  if (succeeded) {
+    (is_write ? write_succeeded_at_ : read_succeeded_at_) = now;
+  } else {
+    call.history->is_excused = HasServedSince(call);
+  }
   // If a read is slow at its second node too, its answer is probably large, and had delayed the ping.
   if (!is_write && call.history->failed_over_early) statistics_.read_latency.RaiseTo(now - call.sent_at);
   Duration& slowest = is_write ? batch_.slowest_write : batch_.slowest_read;
   slowest = std::max(slowest, now - call.sent_at);
+}
+
+bool FailoverPolicy::HasServedSince(const Outstanding::Entry& call) const {
+  return (IsWriteRequest(call.exchange->request()) ? write_succeeded_at_ : read_succeeded_at_) > call.sent_at;
+}
+
+// A healthy node also misses a timeout that is short beside its usual latency, or beside a slow sync.
+void FailoverPolicy::NoteUnanswered(const Outstanding::Entry& call, TimePoint now) const {
+  constexpr Duration kFairWaitMin = milliseconds(50);
+  const Duration fair_wait = std::max(kFairWaitMin, 2 * LatencyOf(call)) + TransferTimeOf(call.bytes);
+  call.history->is_excused = now - call.sent_at < fair_wait || HasServedSince(call);
 }
 
 void FailoverPolicy::BatchAnswered(TimePoint now) {
@@ -125,10 +146,16 @@ void FailoverPolicy::ProbeAnswered(TimePoint now, Duration took) {
   detector_.Restart(now);
 }
 
+TimePoint FailoverPolicy::EarlyFailoverAt(const Outstanding::Entry& call) const {
+  if (detector_.is_hung()) return call.early_at;
+  if (!call.history->is_trial) return TimePoint::max();
+  return std::max(call.early_at, call.added_at + Duration(call.options.time_allowed) / 3);
+}
+
 bool FailoverPolicy::FailsOverEarly(Outstanding::Entry& call, TimePoint now) {
-  if (now < call.early_at) return false;
+  if (now < EarlyFailoverAt(call)) return false;
   call.early_at = TimePoint::max();  // Without a budget, it waits for the attempt's timeout.
-  call.history->failed_over_early = statistics_.budget.Spend();
+  call.history->failed_over_early = call.history->is_trial || statistics_.budget.Spend();
   return call.history->failed_over_early;
 }
 
@@ -146,12 +173,14 @@ FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at)
   // Under overload some call expires at every moment, and searching for each would occupy a core.
   const Duration pause = std::chrono::nanoseconds(500) * static_cast<int64_t>(calls_.size());
   expire_at_ = std::max(calls_.NextDeadline(), now + pause);
-  if (!detector_.is_hung()) return decision;
+  for (const Outstanding::Entry& call : decision.timed_out) NoteUnanswered(call, now);
+  if (!detector_.is_hung() && !statistics_.outliers.any_ejected()) return decision;
   decision.failed_over = calls_.TakeIf([&](Outstanding::Entry& call) {
     if (FailsOverEarly(call, now)) return true;
-    expire_at_ = std::min(expire_at_, call.early_at);
+    expire_at_ = std::min(expire_at_, EarlyFailoverAt(call));
     return false;
   });
+  for (const Outstanding::Entry& call : decision.failed_over) NoteUnanswered(call, now);
   return decision;
 }
 

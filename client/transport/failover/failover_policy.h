@@ -1,7 +1,8 @@
 // Decides when the client stops waiting for one node. docs/design/failover.md explains the rules.
 //
 // A call leaves its node in one of three ways:
-//   - *Early*, if the node is hung (hang_detector.h). That happens once for each call, within a budget.
+//   - *Early*, if the node is hung (hang_detector.h), or if the call is a trial (outlier_detector.h) that has
+//     used a third of its time. That happens once for each call, and unless it is a trial, within a budget.
 //   - At the attempt's timeout, unless the node is merely busy (patience.h).
 //   - At the call's deadline. That is the only way for a call that cannot be repeated (retry_safety.h).
 #pragma once
@@ -34,7 +35,7 @@ class FailoverPolicy {
   TimestampBounds Send(Outstanding::Entry& call, uint64_t stream, const WriteConditions& conditions,
                        TimePoint now);
   // For each reply of a batch, and then once for the batch.
-  void Answered(const Outstanding::Entry& call, TimePoint now);
+  void Answered(const Outstanding::Entry& call, bool succeeded, TimePoint now);
   void BatchAnswered(TimePoint now);
 
   void PingAnswered(TimePoint now) { detector_.Restart(now); }
@@ -56,16 +57,22 @@ class FailoverPolicy {
   TimePoint next_tick() const;
 
  private:
+  Duration LatencyOf(const Outstanding::Entry& call) const;
   Duration PingPatience(const Outstanding::Entry& call, TimePoint now) const;
   Duration TimestampWindow(const Outstanding::Entry& call, TimePoint now) const;
   void SetTimeouts(Outstanding::Entry& call, TimePoint now) const;
+  TimePoint EarlyFailoverAt(const Outstanding::Entry& call) const;
   bool FailsOverEarly(Outstanding::Entry& call, TimePoint now);
+  bool HasServedSince(const Outstanding::Entry& call) const;
+  void NoteUnanswered(const Outstanding::Entry& call, TimePoint now) const;
 
   Outstanding& calls_;
   ClientStatistics& statistics_;
   HangDetector detector_;
   Patience patience_;
   TimePoint expire_at_ = TimePoint::max();  // No call leaves before.
+  TimePoint read_succeeded_at_;
+  TimePoint write_succeeded_at_;
   // The PingPatience of the last call that was sent, and the least since the last answer.
   Duration last_patience_{};
   Duration least_patience_{};

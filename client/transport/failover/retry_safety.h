@@ -26,6 +26,11 @@ enum class RetrySafety : uint8_t {
   kUnsafe,           // Any other delete, whose retry could remove a later value.
 };
 
+// Whether a call may leave a node whose connection still works.
+inline bool IsRepeatable(RetrySafety safety) {
+  return safety != RetrySafety::kUnprotected && safety != RetrySafety::kUnsafe;
+}
+
 inline bool IsWriteRequest(const Request& request) {
   return std::holds_alternative<PutRequest>(request) || std::holds_alternative<DeleteRequest>(request);
 }
