@@ -128,9 +128,10 @@ void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Mic
   feed_.Ask(turn, poller, std::move(call), deadline);
 }
 
-// What one job has found out, and another waits for.
-void Node::PassOnNews(const Turn& turn) {
-  NoticeRefilled(turn);
+// What one job has found out, and another waits for. This runs after every input and every job, and
+// seldom finds anything, so a call would cost more than its checks.
+[[gnu::always_inline]] inline void Node::PassOnNews(const Turn& turn) {
+  if (replica_.refilling()) NoticeRefilled(turn);
   if (replica_.has_erased()) {
     for (const RowErased& answer : replica_.TakeErased()) router_.OwnerOf(answer.op).OnErased(turn, answer);
   }
@@ -229,7 +230,6 @@ void Node::NoticeCleanup(const Turn& turn) {
 
 void Node::NoticeRefilled(const Turn& turn) {
   ReplicaState& state = replica_.state();
-  if (!state.refilling()) return;
   if (std::optional<KeySpans> spans = exchange_.refill().TakeFullRanges())
     state.OnRangesRefilled(*std::move(spans));
   if (!exchange_.refill().complete() || !state.OnAllRangesCompared(turn)) return;
