@@ -153,14 +153,15 @@ void ChangeFeed::AnswerWithoutNews(const Turn& turn, const Question& question) {
 }
 
 // Every replica has had a row below the cut of all, so a refill or a rebalance that brings it is no news. But
-// if a full replica takes such a row, it had lost it, and a get may have missed it.
+// if a replica takes such a row in a range for which it answers reads, a get may have missed it. A key's only
+// replica answers as soon as it has lost its store, and a former replica may then hand the row over again.
 bool ChangeFeed::IsNews(const RowCommit& row) const {
   // A node that refills answers reads in some ranges, so a watcher may hold the value that it drops now.
   // Today's full ranges do not tell: a new layout or the end of the refill may have cleared them since.
   if (row.cause == RowCause::kVetted) return true;
   if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
   if (NewestCounter(*row.after) > replica_.cuts().forgotten) return true;
-  return row.cause != RowCause::kStreamed && replica_.state().IsComplete(row.row_key);
+  return row.cause != RowCause::kStreamed && replica_.state().CanServeRead(row.row_key, ReadPurpose::kClient);
 }
 
 void ChangeFeed::EndListsIf(auto ends) {

@@ -83,6 +83,21 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
   EXPECT_EQ(Ask(), "OK changed: new");
 }
 
+TEST_F(ChangeFeedTest, AnOldRowIsListedInARangeThatIsRefilledAlready) {
+  filling = true;
+  Restart(std::nullopt);
+  Answer(kB, 0,
+         peer::Heartbeat{{.confirmed = 1000, .cut = 1000, .gc_watermark = 1000}, {.wall_ms = kWallMs}});
+  // This stands in for the anti-entropy round that would finish the range.
+  const KeySpan range = {RowKeyOf("served"), RowKeyOf("served") + "~"};
+  const_cast<Replica&>(node->replica()).state().OnRangesRefilled(KeySpans(std::vector{range}));
+  Ask();
+  Arrives("served", 900);
+  Arrives("unserved", 900);
+  Commit();
+  EXPECT_EQ(Ask(), "OK changed: served");
+}
+
 TEST_F(ChangeFeedTest, AValueThatARefillDropsIsListedAlsoAfterItsEnd) {
   RequestRouter router(kOp);
   ChangeFeed feed(node->replica(), node->clock(), limits.watch_bytes, kA, kOp, router);
