@@ -84,11 +84,20 @@ class Network:
         """Of the packets between hosts so many are lost, at random."""
         self._drop([f"ip saddr 10.77.0.0/24 numgen random mod 100 < {percent}"])
 
+    def lose_at(self, number, percent):
+        """This share of the packets to and from one host is lost, at random. That includes the test's own packets."""
+        self._drop([f"iifname host{number} numgen random mod 100 < {percent}"], "prerouting")
+        self._drop([f"oifname host{number} numgen random mod 100 < {percent}"], "postrouting")
+
+    def drop_large(self, number, largest_bytes):
+        """As with a wrong MTU, the larger packets that this host sends to other hosts are lost."""
+        self._drop([f"ip saddr {self.address(number)} meta length > {largest_bytes}"])
+
     @staticmethod
-    def _drop(which):
+    def _drop(which, hook="forward"):
         rules = "".join(f"{packets} counter drop\n" for packets in which)
         _do("nft", "-f", "-",
-            stdin="table bridge cuts {\nchain cut {\ntype filter hook forward priority 0\n" + rules + "}\n}\n")
+            stdin=f"table bridge cuts {{\nchain cut_{hook} {{\ntype filter hook {hook} priority 0\n{rules}}}\n}}\n")
 
     @staticmethod
     def dropped():

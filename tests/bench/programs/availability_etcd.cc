@@ -57,7 +57,7 @@ class RetryingClient {
     if (kind == OpenLoop::kPut) {
       etcdserverpb::PutRequest request;
       request.set_key(key);
-      request.set_value(std::string(OpenLoop::kValueBytes, 'v'));
+      request.set_value(OpenLoop::Value());
       etcdserverpb::PutResponse response;
       return stub.Put(&context, request, &response);
     }

@@ -68,7 +68,7 @@ class Workload {
   gyre::Client& client_;
   OpenLoop& loop_;
   const bool siblings_;
-  const std::string value_ = std::string(OpenLoop::kValueBytes, 'v');
+  const std::string value_ = OpenLoop::Value();
   std::mutex mutex_;
   std::vector<std::string> contexts_;  // guarded by mutex_
 };

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <deque>
 #include <fstream>
 #include <functional>
@@ -26,7 +27,13 @@ class OpenLoop {
  public:
   using Clock = std::chrono::steady_clock;
   enum Kind : uint8_t { kDelete, kGet, kPut };
-  static constexpr size_t kValueBytes = 100;
+
+  // What each put writes: 100 bytes, or as many as the environment variable VALUE_BYTES says.
+  static const std::string& Value() {
+    static const char* const kBytes = std::getenv("VALUE_BYTES");
+    static const std::string kValue(kBytes == nullptr ? 100 : std::strtoull(kBytes, nullptr, 10), 'v');
+    return kValue;
+  }
 
   struct Call {
     Kind kind = kGet;
@@ -73,20 +80,22 @@ class OpenLoop {
   // Prints one JSON document. Only successful calls count as slow, but the percentile covers all calls.
   void PrintSummary(uint64_t attempts) const {
     size_t failed = 0;
+    size_t failed_deletes = 0;
     size_t slow = 0;
     std::vector<double> latencies;
     for (const Call& call : calls_) {
       latencies.push_back(Millis(call.latency));
       failed += !call.status.ok();
+      failed_deletes += !call.status.ok() && call.kind == kDelete;
       slow += call.status.ok() && latencies.back() > 150;
     }
     std::ranges::sort(latencies);
     std::printf(R"({"calls": %zu, "failed": %zu, "slow": %zu, "attempts": %ju, "p999_ms": %.1f, )"
-                R"("lag_ms": %.1f, "seconds": %.3f})"
+                R"("lag_ms": %.1f, "seconds": %.3f, "failed_deletes": %zu})"
                 "\n",
                 calls_.size(), failed, slow, uintmax_t{attempts},
                 latencies.empty() ? 0 : latencies[(latencies.size() - 1) * 999 / 1000], Millis(lag_),
-                Millis(duration_) / 1000);
+                Millis(duration_) / 1000, failed_deletes);
   }
 
   // Writes a line for each call, unless `path` is empty. Returns false if the file could not be written.

@@ -15,6 +15,15 @@ none:       no fault, to see whether the machine is quiet enough.
 locks:      30 locks with a TTL of 5 s, while each node in turn is stopped for 6 s.
 overload:   twice the measured capacity for 8 s, in one keyspace after the other.
 distance:   100 calls a second with a timeout of 5 s, and a delay on the links of clients and nodes.
+
+So do these, or all seven if `sick` is named. They need root, and hit the client's preferred node for 10 s:
+full-disk:      less space is free than the reserve.
+large-packets:  packets of over 1,400 bytes to its peers are lost. Values have 2,000 bytes.
+isolated:       it loses its peers, but not its clients.
+slow-link:      all its packets are delayed by 100 ms each way.
+packet-loss:    20 % of its packets are lost each way.
+hung-disk:      its syncs do not return.
+starved:        it gets 2 % of a core.
 """
 
 import argparse
@@ -29,10 +38,13 @@ import subprocess
 import tempfile
 import time
 
+import sick_nodes
 from loaded import are_equal, gyre
 from peers import Etcd, checked
 
+import network
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRED, Cluster, free_ports, wait_until
+from mounts import SmallDisks
 from moving import add_node, change, id_of
 from relays import Relays
 
@@ -40,11 +52,15 @@ PROGRAMS = pathlib.Path(GYRED).parent / "tests/bench"
 KEYSPACES = ["siblings", "linearizable", "last-write-wins"]  # each is named after its conflict rule
 SETTINGS = {"storage": {"memory": "1GiB"}}  # the nodes share one machine
 SECONDS_BEFORE, FAULT_SECONDS, SECONDS_AFTER = 2, 6, 4
-ROW = "{:<10} {:<16} {:>6} {:>8} {:>8} {:>8} {:>8} {:>9} {:>9} {:>11} {:>7}"
-HEADER = ROW.format("scenario", "system", "node", "calls", "failed", ">150 ms", "both, %", "p99.9 ms", "attempts", "successes/s", "lag ms")
+ROW = "{:<10} {:<16} {:>6} {:>8} {:>8} {:>8} {:>8} {:>8} {:>9} {:>9} {:>11} {:>7}"
+HEADER = ROW.format("scenario", "system", "node", "calls", "failed", "deletes", ">150 ms", "both, %", "p99.9 ms", "attempts", "successes/s",
+                    "lag ms")
+SICK_SECONDS, SECONDS_TO_ADAPT = 10, 2
+SICK_ROW = "{:<14} {:<26} {:>5} {:>7} {:>7} {:>11} {:>12} {:>7}"
+SICK_HEADER = SICK_ROW.format("scenario", "system", "rate", "calls", "failed", "late calls", "late failed", "lag ms")
 
 
-def run_clients(commands, during):
+def run_clients(commands, during, environment=ENVIRONMENT):
     """Runs the load generators while `during` runs, and returns their results under the keys of `commands`.
 
     `during` receives the address of the node to which the first generator sends its puts.
@@ -53,7 +69,7 @@ def run_clients(commands, during):
         clients = {}
         for name, command in commands.items():
             clients[name] = stack.enter_context(subprocess.Popen(
-                [*DIE_WITH_PARENT, *map(str, command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=ENVIRONMENT))
+                [*DIE_WITH_PARENT, *map(str, command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment))
             stack.callback(clients[name].kill)
         preferred = [client.stdout.readline().strip() for client in clients.values()]
         assert all(preferred), "a load generator could not start"
@@ -66,14 +82,14 @@ def run_clients(commands, during):
         return {name: json.load(client.stdout) for name, client in clients.items()}
 
 
-def measure(options, label, systems, endpoints, during, rate=500, keys=1000, timeout_ms=300):
+def measure(options, label, systems, endpoints, during, rate=None, keys=1000, timeout_ms=300, value_bytes=100):
     """Runs one client for each system, all at once. `label` begins the names of the CSV files."""
     def command(system):
         program = [PROGRAMS / "availability_etcd"] if system == "etcd" else [options.load, system]
         csv = options.csv / f"{label}-{system}.csv" if options.csv else ""
-        return [*program, rate, keys, options.timeout_ms or timeout_ms, csv, *endpoints]
+        return [*program, (options.rate or 500) if rate is None else rate, keys, options.timeout_ms or timeout_ms, csv, *endpoints]
 
-    return run_clients({system: command(system) for system in systems}, during)
+    return run_clients({system: command(system) for system in systems}, during, {**ENVIRONMENT, "VALUE_BYTES": str(value_bytes)})
 
 
 def with_margins(fault):
@@ -94,9 +110,9 @@ def success_rate(result):
 
 def report(scenario, results, node=""):
     for system, result in results.items():
-        print(ROW.format(scenario, system, node, result["calls"], result["failed"], result["slow"], f"{100 * bad_share(result):.2f}",
-                         result["p999_ms"], f"{result['attempts'] / result['calls']:.3f}", success_rate(result), round(result["lag_ms"])),
-              flush=True)
+        print(ROW.format(scenario, system, node, result["calls"], result["failed"], result["failed_deletes"], result["slow"],
+                         f"{100 * bad_share(result):.2f}", result["p999_ms"], f"{result['attempts'] / result['calls']:.3f}",
+                         success_rate(result), round(result["lag_ms"])), flush=True)
 
 
 def addresses(cluster):
@@ -268,6 +284,69 @@ def distance(options):
         measure_once("distance", options, cluster, lambda _: time.sleep(FAULT_SECONDS), rate=100, timeout_ms=5000)
 
 
+def measure_sick(scenario, options, rate, systems, endpoints, victim_at):
+    """`victim_at` makes the Victim of the address that the first client prefers."""
+    late_from = []
+
+    def during(preferred):
+        begun = time.monotonic()
+        time.sleep(SECONDS_BEFORE)
+        with sick_nodes.FAULTS[scenario](victim_at(preferred)):
+            late_from.append(time.monotonic() - begun + SECONDS_TO_ADAPT)
+            time.sleep(SICK_SECONDS)
+        time.sleep(SECONDS_AFTER)
+
+    label = f"{scenario}-{rate}"
+    results = measure(options, label, systems, endpoints, during, rate, value_bytes=2000 if scenario == "large-packets" else 100)
+    for system, result in results.items():
+        rows = {system: ("get", "put", "delete")}
+        if system == "last-write-wins":
+            rows = {system: ("get", "put"), "deletes without a context": ("delete",)}
+        for name, kinds in rows.items():
+            found = sick_nodes.count_failures(options.csv / f"{label}-{system}.csv", late_from[0], kinds)
+            print(SICK_ROW.format(scenario, name, rate, found.calls, found.failed, found.late_calls, found.late_failed,
+                                  round(result["lag_ms"])), flush=True)
+
+
+def sick_gyre(scenario, options, rate, hosts):
+    with contextlib.ExitStack() as stack:
+        disks = stack.enter_context(SmallDisks(3, sick_nodes.DISK_BYTES)) if scenario == "full-disk" else None
+        directories = disks and [os.path.join(path, "data") for path in disks.paths]
+        cluster = Cluster(3, {**SETTINGS, "security": {"allow_insecure": True}}, directories, network=hosts)
+        for node in cluster.nodes:
+            node.through += ["env", f"LD_PRELOAD={PROGRAMS}/libslow_syncs.so", f"HUNG_SYNCS_FILE={node.directory}/hung"]
+        stack.enter_context(started(options, cluster))
+
+        def victim_at(address):
+            node = node_at(cluster, address)
+            return sick_nodes.Victim(hosts, node.index, node.process.pid, node.directory, disks)
+
+        measure_sick(scenario, options, rate, options.keyspaces, addresses(cluster), victim_at)
+
+
+def sick_etcd(scenario, options, rate, hosts):
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        with contextlib.redirect_stdout(None):
+            etcd = stack.enter_context(Etcd(directory, hosts))
+        leader = etcd_leader(etcd)
+        followers_first = sorted(etcd.endpoints, key=lambda endpoint: endpoint == leader)
+        victim = sick_nodes.Victim(hosts, etcd.endpoints.index(leader) + 1)
+        measure_sick(scenario, options, rate, ["etcd"], followers_first, lambda _: victim)
+
+
+def run_sick_scenarios(options):
+    hosts = network.Network(3)
+    print(SICK_HEADER, flush=True)
+    with tempfile.TemporaryDirectory() as directory:
+        options.csv = options.csv or pathlib.Path(directory)
+        for scenario in options.sick:
+            for rate in [options.rate] if options.rate else [500, 20]:
+                if options.keyspaces:
+                    sick_gyre(scenario, options, rate, hosts)
+                if "etcd" in options.systems and scenario in sick_nodes.NETWORK_FAULTS:
+                    sick_etcd(scenario, options, rate, hosts)
+
+
 PROCESS_FAULTS = {"kill": kill, "hang": hang, "pauses": pauses}
 DEFAULT_SCENARIOS = {**{name: functools.partial(hit_each_node, fault) for name, fault in PROCESS_FAULTS.items()},
                      "slow-disk": slow_disk, "restart": restart, "refill": refill, "rebalance": rebalance}
@@ -283,6 +362,7 @@ def parse_options():
     parser.add_argument("--nodes", nargs="+", type=int, choices=[1, 2, 3], default=[1, 2, 3], help="the nodes to hit in turn")
     parser.add_argument("--csv", type=pathlib.Path, metavar="FOLDER", help="write each call's start, kind, latency and error there")
     parser.add_argument("--rows", type=int, default=1_000_000, help="for refill and rebalance (default: %(default)s)")
+    parser.add_argument("--rate", type=int, help="calls a second (default: 500, and for a sick node also 20)")
     parser.add_argument("--rates", nargs="+", type=int, help="for overload: calls a second for each keyspace, as an earlier run printed")
     parser.add_argument("--round-trip-ms", type=int, default=200, help="for distance (default: %(default)s)")
     parser.add_argument("--timeout-ms", type=int, help="the timeout of a call (default: 300; 5000 for distance)")
@@ -290,8 +370,13 @@ def parse_options():
     parser.add_argument("--load", default=PROGRAMS / "availability_load", help="availability_load, built against another SDK")
     options = parser.parse_args()
     options.keyspaces = [each for each in KEYSPACES if {each, "gyre"} & set(options.systems)]
-    if unknown := set(options.scenarios) - set(SCENARIOS):
-        parser.error(f"there is no scenario {min(unknown)}; choose from {', '.join(SCENARIOS)}")
+    names = [*SCENARIOS, "sick", *sick_nodes.FAULTS]
+    if unknown := set(options.scenarios) - set(names):
+        parser.error(f"there is no scenario {min(unknown)}; choose from {', '.join(names)}")
+    options.sick = [name for name in sick_nodes.FAULTS if {name, "sick"} & set(options.scenarios)]
+    options.scenarios = [name for name in options.scenarios if name in SCENARIOS]
+    if options.rate is not None and options.rate < 1:
+        parser.error("--rate needs a positive number")
     if options.rates and (len(options.rates) != len(options.keyspaces) or min(options.rates) < 1):
         parser.error(f"--rates needs one positive number for each of {', '.join(options.keyspaces)}")
     return options
@@ -299,18 +384,23 @@ def parse_options():
 
 def main():
     options = parse_options()
+    if options.sick:
+        network.enter()
     if options.csv:
         options.csv.mkdir(parents=True, exist_ok=True)
-    with_etcd = set(options.scenarios) & set(PROCESS_FAULTS) if "etcd" in options.systems else set()
+    with_etcd = {*options.scenarios, *options.sick} & {*PROCESS_FAULTS, *sick_nodes.NETWORK_FAULTS} if "etcd" in options.systems else set()
     print(checked([options.gyred, "--version"]).splitlines()[0])
     if with_etcd:
         print(checked(["etcd", "--version"]).splitlines()[0])
-    print(HEADER, flush=True)
+    if options.scenarios:
+        print(HEADER, flush=True)
     for scenario in options.scenarios:
         if options.keyspaces:
             SCENARIOS[scenario](options)
         if scenario in with_etcd:
             hit_etcd_leader(PROCESS_FAULTS[scenario], options)
+    if options.sick:
+        run_sick_scenarios(options)
 
 
 if __name__ == "__main__":

@@ -144,17 +144,23 @@ class Etcd(System):
 
     name = "etcd"
 
+    def __init__(self, directory, network=None):
+        """With a `network`, member i runs on its host i + 1."""
+        super().__init__(directory)
+        self.network = network
+
     def __enter__(self):
         print(checked(["etcd", "--version"]).splitlines()[0], flush=True)
         ports = free_ports(6)
-        self.endpoints = [f"127.0.0.1:{port}" for port in ports[:3]]
-        members = ",".join(f"etcd{i}=http://127.0.0.1:{port}" for i, port in enumerate(ports[3:]))
-        for i, (client, peer) in enumerate(zip(ports[:3], ports[3:])):
-            self.spawn(["etcd", "--name", f"etcd{i}", "--data-dir", "data", "--initial-cluster", members,
-                        "--listen-client-urls", f"http://127.0.0.1:{client}",
-                        "--advertise-client-urls", f"http://127.0.0.1:{client}",
-                        "--listen-peer-urls", f"http://127.0.0.1:{peer}",
-                        "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}"], f"etcd{i}")
+        hosts = [self.network.address(i + 1) if self.network else "127.0.0.1" for i in range(3)]
+        self.endpoints = [f"{host}:{port}" for host, port in zip(hosts, ports[:3])]
+        peers = [f"http://{host}:{port}" for host, port in zip(hosts, ports[3:])]
+        members = ",".join(f"etcd{i}={peer}" for i, peer in enumerate(peers))
+        for i, (client, peer) in enumerate(zip(self.endpoints, peers)):
+            self.spawn([*(self.network.on(i + 1) if self.network else []),
+                        "etcd", "--name", f"etcd{i}", "--data-dir", "data", "--initial-cluster", members,
+                        "--listen-client-urls", f"http://{client}", "--advertise-client-urls", f"http://{client}",
+                        "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer], f"etcd{i}")
         wait_until("etcd serves", lambda: self.load("put", 1, 1)["errors"] == 0)
         return self
 
