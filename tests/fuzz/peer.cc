@@ -18,6 +18,14 @@ std::string Meaning(v1::PeerMessage message) {
     if (call.has_put() && call.put().write_id() == std::string(16, '\0'))
       call.mutable_put()->clear_write_id();
   }
+  if (message.has_compare_sums() && message.compare_sums().blocks().empty())
+    message.mutable_compare_sums()->clear_blocks_begin();
+  // An unknown room is read as that of a put.
+  if (message.has_propose() && message.propose().room() != static_cast<uint32_t>(peer::Room::kDeletes))
+    message.mutable_propose()->clear_room();
+  // The answer to a ping travels as that of a comparison, and says nothing.
+  if (message.has_compare_sums_reply() && KindOf(message.op()) == OpKind::kCall)
+    message.mutable_compare_sums_reply()->Clear();
   return message.SerializeAsString();
 }
 

@@ -239,9 +239,9 @@ void Members() {
   Control("wanted", control::LayoutWanted{});
 }
 
-void Peer(const std::string& name, auto body) {
+void Peer(const std::string& name, auto body, OpKind kind = OpKind::kCall) {
   v1::PeerMessage wire;
-  FromMessage({.op = 1, .body = std::move(body)}, wire);
+  FromMessage({.op = OfKind(kind, 1), .body = std::move(body)}, wire);
   Write("peer", name, wire.SerializeAsString());
   // To a node: the same to each of the first things that it asked.
   v1::Frame frame;
@@ -281,8 +281,11 @@ void Peers() {
   Peer("fetch-page", peer::FetchPage{after, end, 100, 1 << 16, false, true});
   Peer("fetch-page-reply", peer::FetchPageReply{{}, rows, true, true, kNow});
   Peer("compare-sums",
-       peer::CompareSums{{{1, Token{1}, Token{2}}, {1, Token{2}, Token{1}}}, {{1, 2}, {3, 4}}});
-  Peer("compare-sums-reply", peer::CompareSumsReply{{0, 1}, true, true});
+       peer::CompareSums{{{1, Token{1}, Token{2}}, {1, Token{2}, Token{1}}}, {{1, 2}, {3, 4}}},
+       OpKind::kExchange);
+  Peer("compare-sums-reply", peer::CompareSumsReply{{0, 1}, true, true}, OpKind::kExchange);
+  Peer("ping", peer::Ping{});
+  Peer("pong", peer::Pong{});
   Peer("compare-rows", peer::CompareRows{after, end, {{KeyOf("cart"), {1, 2}, kNow}}, true});
   Peer("compare-rows-reply", peer::CompareRowsReply{{}, end, {KeyOf("cart")}, rows, kNow});
   Peer("row-without-record", peer::FetchPageReply{{}, {{KeyOf("cart"), nullptr}}, true});

@@ -198,8 +198,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     case v1::PeerMessage::kCompareSums: {
       absl::StatusOr<peer::CompareSums> sums = ToCompareSums(from.compare_sums());
       if (!sums.ok()) return sums.status();
-      if (KindOf(message.op) == OpKind::kCall && sums->slices.empty())
-        return Message{message.op, peer::Ping{}};
+      if (KindOf(message.op) == OpKind::kCall && sums->sums.empty()) return Message{message.op, peer::Ping{}};
       message.body = *std::move(sums);
       return message;
     }
