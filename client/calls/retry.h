@@ -36,8 +36,8 @@ class RetryPlan {
 
   // Takes the result of an attempt (but not its reply).
   NextStep After(Fate fate, const absl::Status& status);
-  // After has ended the call for a node's answer, but the caller asks another node, without a delay. If that
-  // answer was UNKNOWN, it remains the call's error, unless an attempt succeeds.
+  // Overrides a kFinish from After(): the caller asks another node, without a delay. If the last answer was
+  // UNKNOWN, it remains the call's error unless a later attempt succeeds.
   void GoOnElsewhere();
   // There is no other node left to try in this round. Rounds are counted only where every node refused: a
   // silent one may still speak.

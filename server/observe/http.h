@@ -11,7 +11,7 @@
 
 namespace gyre {
 
-// What the probes say that only a member passes.
+// The error of /readyz?member=1 and /servingz on a node that is not a member.
 inline absl::Status IsNoMember() {
   return absl::UnavailableError("this node is no member: no plan has added it, or one has removed it");
 }

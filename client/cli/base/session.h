@@ -58,8 +58,8 @@ struct Session {
   absl::StatusOr<ClusterInfo> ClusterStatus() const;
   // Asks that node alone.
   AdminClient AdminOf(const std::string& address) const { return AdminClient({address}, timeout, tls); }
-  // For commands that ask one node after the other. OK unless the node is said to be down, and also gives no
-  // answer within a fifth of the timeout.
+  // Lets a command that asks one node after the other skip a dead one quickly. Fails if the status shows the
+  // node as down, and it does not answer within a fifth of the timeout.
   absl::Status CheckNotGone(const NodeStatus& node) const {
     if (node.state != "down") return absl::OkStatus();
     return AdminClient({node.address}, timeout / 5, tls).NowMs().status();

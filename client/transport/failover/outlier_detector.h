@@ -6,7 +6,7 @@
 //   1. A call that has failed at A reports that (call_faults.h), and A is *ejected*. Calls then go to other
 //      nodes first. Reads and writes are judged separately, because a full node still serves reads.
 //   2. After a second, one call that is safe to repeat goes to A as a *trial*. It keeps most of its timeout
-//      for another node (failover_policy.h), so a trial that fails does not fail the call.
+//      for another node (failover_policy.h), so the call can still succeed if the trial fails.
 //   3. If the trial succeeds, A is *readmitted*. Otherwise the next one follows after twice the interval.
 //
 // Source: Envoy's outlier detection. Envoy waits for several errors, which would take too long at one call a
