@@ -5,6 +5,7 @@
 
 #include "proto/older_nodes.h"
 #include "server/console/checkup.h"
+#include "server/console/disk_causes.h"
 
 namespace gyre::health {
 namespace {
@@ -49,14 +50,18 @@ void CheckTombstones(Checkup& checkup) {
       !std::ranges::all_of(checkup.survey.status.leavers(), &v1::Leaver::handed_over) ||
       !checkup.Where([](const v1::Node& node) { return node.member() && !IsReadable(node); }).empty();
   if (!unusual && stuck_ms < (explained ? kHourMs : 5 * kMinuteMs)) return;
+  std::vector<Step> steps;
+  if (const Nodes refusing = DisksThatBlockCollection(checkup); !refusing.empty())
+    steps.push_back(GiveSpaceTo(*refusing.front()));
+  steps.push_back({"All members must be up, agree on the time, deliver their hints and finish a repair:",
+                   {"gyre cluster hints --wait", "gyre cluster repair --wait"}});
   checkup.findings.push_back(
       {.kind = "tombstones",
        .severity = !explained && stuck_ms >= kHourMs ? Severity::kDegraded : Severity::kWarning,
        .title = "Tombstones are not being collected",
        .cause = cause,
        .impact = "Deleted keys stay deleted, but their disk space is not freed.",
-       .steps = {{"All members must be up, agree on the time, deliver their hints and finish a repair:",
-                  {"gyre cluster hints --wait", "gyre cluster repair --wait"}}},
+       .steps = std::move(steps),
        .screens = {"deletes"},
        .since_ms = checkup.survey.status_ms - stuck_ms});
 }

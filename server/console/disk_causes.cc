@@ -23,6 +23,11 @@ bool AddBlockedCollection(const Checkup& checkup, const v1::Node& node, Finding&
     return is_stalled;
   }
   if (cut.blocked_by().empty() || !is_stalled) return false;
+  if (const Nodes refusing = DisksThatBlockCollection(checkup); !refusing.empty()) {
+    finding.cause += " Tombstones are kept until " + Some(IdsOf(refusing)) + " can store the missed writes.";
+    if (refusing.front() != &node) finding.steps.push_back(GiveSpaceTo(*refusing.front()));
+    return true;
+  }
   finding.cause += kept + "because of " + cut.blocked_by(0).node() + ": " + cut.blocked_by(0).why() + ".";
   finding.steps.push_back({"Run a repair. If a node lacks the space for it, enlarge its disk first:",
                            {"gyre cluster repair --wait"}});
@@ -42,6 +47,20 @@ void AdviseDeleting(const v1::Node& node, bool takes_deletes, Finding& finding) 
 }
 
 }  // namespace
+
+Nodes DisksThatBlockCollection(const Checkup& checkup) {
+  return checkup.Where([&](const v1::Node& node) {
+    return std::ranges::any_of(
+        checkup.survey.status.stable_cut().blocked_by(), [&](const v1::CutBlocker& blocker) {
+          return blocker.kind() == v1::CutBlocker::DISK_REFUSES && blocker.node() == node.id();
+        });
+  });
+}
+
+Step GiveSpaceTo(const v1::Node& node) {
+  return {"Remove other files on " + node.id() + ", enlarge its disk, or replace a disk that fails:",
+          {OnHost(node, "df -h")}};
+}
 
 Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding finding) {
   const auto metric = [&](const char* name) { return checkup.Metric(node, name); };

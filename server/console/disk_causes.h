@@ -9,4 +9,9 @@ namespace gyre::health {
 // otherwise, and for a node of 0.5, which lacks the necessary metrics.
 Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding finding);
 
+// The members that hold the stable cut back because their disk is full, failing or hung.
+Nodes DisksThatBlockCollection(const Checkup& checkup);
+// What to do about one of them. A repair cannot succeed before that.
+Step GiveSpaceTo(const v1::Node& node);
+
 }  // namespace gyre::health

@@ -42,7 +42,8 @@ Node::Node(Config config, ActorClock clock)
       exchange_(replica_, router_),
       vetter_(replica_, router_),
       handoff_(replica_, headroom_, router_),
-      collector_(replica_, router_),
+      collector_(Collector::UpTo::kGcWatermark, replica_, router_),
+      early_collector_(Collector::UpTo::kExpired, replica_, router_),
       cleanup_(replica_, exchange_, router_),
       heartbeats_({replica_, clock_, exchange_, coordinator_, restarts_, handoff_, cleanup_}, config.cuts,
                   config.first_op),
@@ -59,7 +60,9 @@ Node::Node(Config config, ActorClock clock)
 
 Turn Node::TurnAt(Now reading, Outbox& out) {
   const Now now = clock_.OnReading(reading);
-  return {now, config_.self, layouts_, up_, out, laggards_, links_, clock_.agreed().StartOfTtlMs(now)};
+  return {now,    config_.self, layouts_,
+          up_,    out,          laggards_,
+          links_, conditions_,  clock_.agreed().StartOfTtlMs(now)};
 }
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
@@ -90,6 +93,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
                    replica_.disk().OnHealth(std::move(health));
+                   heartbeats_.OnDiskChanged();
                    if (replica_.disk().health().ok()) coordinator_.ClockAdvanced(turn);
                  },
                  [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
@@ -153,7 +157,11 @@ void Node::NoticeReplies(const Turn& turn, size_t first) {
 void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   std::vector<FromPeer> prepares = acceptor_.Committed(turn, batch);
   if (batch.cuts) heartbeats_.OnWatermarksCommitted(*batch.cuts, batch.status.ok());
-  if (!batch.status.ok()) collector_.StartOver();
+  heartbeats_.OnBatchEnded();
+  if (!batch.status.ok()) {
+    collector_.StartOver();
+    early_collector_.StartOver();
+  }
   if (batch.moves) rebalance_.OnCommitted(turn, batch.status.ok());
   for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
   feed_.Committed(turn, batch);

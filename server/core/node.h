@@ -130,6 +130,7 @@ class Node {
   absl::flat_hash_set<NodeId> up_;
   Laggards laggards_;
   Links links_;
+  Conditions conditions_;
   Headroom headroom_;
   RequestRouter router_;
   Replica replica_;
@@ -142,6 +143,7 @@ class Node {
   Vetter vetter_;
   Handoff handoff_;
   Collector collector_;
+  Collector early_collector_;
   RangeCleanup cleanup_;
   HeartbeatJob heartbeats_;
   TransferPace taking_;
@@ -156,9 +158,9 @@ class Node {
   ChangeFeed feed_;
   // The order matters. Anti-entropy cancels its comparisons before the jobs that demand new ones learn of a
   // layout, and VoterRecovery plans by the tasks of the Rebalance.
-  const std::array<BackgroundJob*, 12> jobs_ = {&moved_,   &refilled_,  &refill_,         &exchange_,
-                                                &vetter_,  &handoff_,   &heartbeats_,     &collector_,
-                                                &cleanup_, &rebalance_, &voter_recovery_, &parting_};
+  const std::array<BackgroundJob*, 13> jobs_ = {
+      &moved_,     &refilled_,        &refill_,  &exchange_,  &vetter_,         &handoff_, &heartbeats_,
+      &collector_, &early_collector_, &cleanup_, &rebalance_, &voter_recovery_, &parting_};
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;

@@ -146,6 +146,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   const bool was_stopping = restarts_.PeerLost(node);
   if (up_.erase(node) == 0 && !was_stopping) return;
   links_.Broken(node);
+  conditions_.Forget(node);
   replica_.expected_hints().OnPeerLost(turn, node);
   coordinator_.PeerLost(turn, node);
   for (BackgroundJob* const job : jobs_) job->OnPeerLost(turn, node);

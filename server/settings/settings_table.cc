@@ -78,7 +78,7 @@ std::span<const Setting> Settings() {
       Plain("listen.peer", kAddress, "127.0.0.1:7401", "address for other nodes",
             [](Config& c, const Value& v) { Take(v, c.listen.peer); }),
       Plain("listen.http", kAddress, "127.0.0.1:7402",
-            "address for the console, /metrics, /livez and /readyz",
+            "address for the console, /metrics, /livez, /readyz and /servingz",
             [](Config& c, const Value& v) { Take(v, c.listen.http); }),
       Plain("listen.advertise_client", kAddressOrNothing, "",
             "address that clients connect to, if it differs from listen.client",

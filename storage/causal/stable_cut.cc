@@ -14,9 +14,9 @@ void DropBelowCut(Record& low, const Record& high, uint64_t cut) {
   });
 }
 
-bool Collect(Record& record, uint64_t cut) {
+bool Collect(Record& record, uint64_t cut, uint64_t expired) {
   const size_t versions = std::erase_if(record.versions, [&](const Version& version) {
-    return ExpiryCut(version.dot.counter, version.expires_ms) <= cut;
+    return ExpiryCut(version.dot.counter, version.expires_ms) <= std::max(cut, expired);
   });
   const size_t superseded =
       std::erase_if(record.superseded, [&](const SupersededWrite& write) { return write.by.counter <= cut; });

@@ -18,8 +18,9 @@ void DropBelowCut(Record& low, const Record& high, uint64_t cut);
 
 // Drops what nobody can need any more once all members hold `cut`: versions that expired at or below it
 // (their dot and their time), and superseded writes. Nothing is left of a record without versions whose
-// whole vector is at or below the cut: a collected tombstone. True when `record` changed.
-bool Collect(Record& record, uint64_t cut);
+// whole vector is at or below the cut: a collected tombstone. Versions that expired at or below `expired` go,
+// too, but leave their part of the vector. True when `record` changed.
+bool Collect(Record& record, uint64_t cut, uint64_t expired = 0);
 
 // The lowest cut at which Collect would change the record.
 constexpr uint64_t kNeverCollectible = std::numeric_limits<uint64_t>::max();

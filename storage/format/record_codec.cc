@@ -328,10 +328,10 @@ uint64_t CollectibleFrom(std::string_view record) {
   return in.ok() ? from : kNeverCollectible;
 }
 
-RecordBytes Collected(RecordBytes record, uint64_t cut) {
-  if (record == nullptr || CollectibleFrom(*record) > cut) return record;
+RecordBytes Collected(RecordBytes record, uint64_t cut, uint64_t expired) {
+  if (record == nullptr || CollectibleFrom(*record) > std::max(cut, expired)) return record;
   absl::StatusOr<Record> decoded = DecodeRecord(*record);
-  if (!decoded.ok() || !Collect(*decoded, cut)) return record;
+  if (!decoded.ok() || !Collect(*decoded, cut, expired)) return record;
   return decoded->empty() ? nullptr : std::make_shared<const std::string>(EncodeRecord(*decoded));
 }
 
@@ -353,13 +353,14 @@ absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& th
   return MergeAtCuts(low, high, rule, Values::kSkipped);
 }
 
-bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut) {
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired) {
   if (theirs == nullptr || OldestCounter(*theirs) > cut) return false;
   const absl::StatusOr<Record> other = Decode(*theirs, Values::kSkipped);
   const absl::StatusOr<Record> mine = ours ? Decode(*ours, Values::kSkipped) : Record{};
   if (!other.ok() || !mine.ok()) return false;
   return std::ranges::any_of(other->versions, [&](const Version& version) {
-    return version.dot.counter <= cut && ExpiryCut(version.dot.counter, version.expires_ms) > cut &&
+    return version.dot.counter <= cut &&
+           ExpiryCut(version.dot.counter, version.expires_ms) > std::max(cut, expired) &&
            !mine->seen.Covers(version.dot) &&
            std::ranges::count(mine->superseded, version.write_id, &SupersededWrite::write_id) == 0;
   });

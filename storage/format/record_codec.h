@@ -75,10 +75,10 @@ uint64_t LastExpiryMs(std::string_view record);
 // checksum; kNeverCollectible when the bytes are not a record.
 uint64_t CollectibleFrom(std::string_view record);
 
-// What Collect leaves of an encoded record under `cut`: `record` itself when there is nothing to collect,
+// What Collect leaves of an encoded record: `record` itself when there is nothing to collect,
 // nullptr when nothing is left. Bytes that cannot be decoded stay as they are: they are for repair, not for
 // collection.
-RecordBytes Collected(RecordBytes record, uint64_t cut);
+RecordBytes Collected(RecordBytes record, uint64_t cut, uint64_t expired = 0);
 
 // Merges two encoded records. Returns `ours` or `theirs` itself (no new bytes) when the merge equals it; an
 // absent side (nullptr) is the empty record. DATA_LOSS when a side that is looked at cannot be decoded:
@@ -97,8 +97,8 @@ struct CutRecord {
 absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& theirs, ConflictRule rule);
 
 // Whether `theirs` holds a value at or below `cut` that `ours` has never seen, and that has not expired by
-// then. Either may be nullptr. False when one cannot be decoded.
-bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut);
+// then, nor by `expired`. Either may be nullptr. False when one cannot be decoded.
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired = 0);
 
 // A 128-bit hash, as the Merkle tree sums it.
 struct RowHash {

@@ -13,6 +13,7 @@
 #include "tests/sim/aftermath/aftermath.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/impaired/impaired.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/recoveries.h"
 #include "tests/sim/regions/local_calls.h"
@@ -297,6 +298,7 @@ bool MustComeUp(const Batch& batch, Count kind) {
 Report Simulate(const Options& options) {
   assert(options.kind != SimulationKind::kScripted);
   if (options.kind == SimulationKind::kAftermath) return PlayAftermath(options);
+  if (options.kind == SimulationKind::kImpaired) return PlayImpaired(options);
   const bool storm = options.kind == SimulationKind::kStorm;
   const int64_t slower = options.regions ? kSlowerWithRegions : kSlower;
   World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? slower : 1, options.kind,
@@ -315,6 +317,7 @@ void Batch::Run(const Options& options, bool twice) {
   }
   ++seeds;
   aftermath = options.kind == SimulationKind::kAftermath;
+  impaired = options.kind == SimulationKind::kImpaired;
   recoveries = options.kind != SimulationKind::kStorm;
   regions = options.regions;
   verdicts.Add(report.verdicts);
@@ -329,6 +332,7 @@ void Batch::Run(const Options& options, bool twice) {
 void Batch::Add(const Batch& other) {
   seeds += other.seeds;
   aftermath = aftermath || other.aftermath;
+  impaired = impaired || other.impaired;
   recoveries = recoveries || other.recoveries;
   regions = regions || other.regions;
   verdicts.Add(other.verdicts);
@@ -338,6 +342,12 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
+  if (impaired) {
+    const bool expired = counts[static_cast<size_t>(Count::kExpiredBesideFull)] >= seeds;
+    if (!expired) return "too little happened: few values expired beside a full disk";
+    const bool called = counts[static_cast<size_t>(Count::kCallsDue)] >= seeds * 100;
+    return called ? "" : "too little happened: few calls had to succeed";
+  }
   if (aftermath) {
     const bool raced = counts[static_cast<size_t>(Count::kRestoreRaces)] >= seeds;
     if (!raced) return "too little happened: few keys were both restored and written";
@@ -369,7 +379,7 @@ std::string Batch::Summary() const {
     if (counts[i] > 0 || (!recoveries && static_cast<Count>(i) < Count::kWatchEvents))
       text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
   text.back() = '.';
-  if (aftermath) return text;
+  if (aftermath || impaired) return text;
   text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger.";
   text += "\nExcused, and on no living disk: " + verdicts.Excused(/*on_living_disk=*/false) + ".";
   text += "\nExcused, but still on a living disk: " + verdicts.Excused(/*on_living_disk=*/true) + ".";

@@ -51,6 +51,7 @@ struct Batch {
   Verdicts verdicts;
   bool recoveries = false;
   bool aftermath = false;
+  bool impaired = false;
   bool regions = false;
 
   void Run(const Options& options, bool twice);

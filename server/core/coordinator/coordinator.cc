@@ -68,7 +68,8 @@ void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId
 
 void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::FetchReply reply) {
   // Replicas garbage-collect tombstones at different times, which must not look like a difference to repair.
-  reply.record = Collected(std::move(reply.record), env_.replica.cuts().gc_watermark);
+  const Cuts& cuts = env_.replica.cuts();
+  reply.record = Collected(std::move(reply.record), cuts.gc_watermark, cuts.expired);
   Dispatch(id, &CallOp::OnFetchReply, turn, from, std::move(reply));
 }
 

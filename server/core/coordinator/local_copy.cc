@@ -40,7 +40,7 @@ absl::StatusOr<LocalCopy::Load> LocalCopy::LoadBase(const Turn& turn, OpId op, c
     absl::StatusOr<Load> merged = MergeOtherCopies(turn, op, replicas, bytes);
     if (!merged.ok() || *merged != Load::kDone) return merged;
   }
-  base.bytes = Collected(std::move(bytes), replica_.row_cuts().ForCollection(turn, request_.row_key));
+  base.bytes = replica_.row_cuts().WithoutCollectible(turn, request_.row_key, std::move(bytes));
   if (base.bytes == nullptr) return Load::kDone;
   absl::StatusOr<Record> decoded = DecodeRecord(*base.bytes);
   if (!decoded.ok()) return decoded.status();

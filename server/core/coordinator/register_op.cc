@@ -141,8 +141,8 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
   absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, env.limits, env.proposer.NowMs(turn)});
   if (!command.ok()) return env.replies.Fail(turn, origin, command.status());
 
-  // The first replica that responds coordinates, so two proposers compete only while nodes disagree on which
-  // one that is. The replicas in the keyspace's home region come first.
+  // The first replica that responds promptly coordinates, so two proposers compete only while nodes disagree
+  // on which one that is. The replicas in the keyspace's home region come first.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());

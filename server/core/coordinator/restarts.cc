@@ -5,7 +5,7 @@ namespace gyre {
 
 void Restarts::Stop(const Turn& turn) {
   patience_ = turn.now.steady + kReleasePatience;
-  unsteady_[turn.self] = turn.now.steady + kAftermath;
+  Unsettle(turn, turn.self);
   awaited_ = turn.up;
   awaited_.erase(turn.self);
 }
@@ -19,7 +19,7 @@ void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::Notices
   const auto leaver = leavers_.find(from);
   if (state.stopping && up.erase(from) > 0) {
     leavers_[from] = {op, next_op, turn.now.steady + kStopMax};
-    unsteady_[from] = turn.now.steady + kAftermath;
+    Unsettle(turn, from);
   } else if (!state.stopping && leaver != leavers_.end() && op > leaver->second.said_by) {
     leaver->second.gone_by = turn.now.steady;  // that was a late word of its last life
   }

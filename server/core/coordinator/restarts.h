@@ -4,7 +4,8 @@
 // the calls that it began before have ended. docs/design/restarts.md has the whole sequence.
 //
 // A restart also gives keys another coordinator, whose row may lack the last write. A put without a context
-// would leave that write as a sibling. So for some seconds such puts read a quorum first.
+// would leave that write as a sibling. So for some seconds such puts read a quorum first. The same applies
+// when a disk fills up or recovers.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
@@ -31,8 +32,10 @@ class Restarts {
   // This node has started on a store that was used before.
   void Started(const Turn& turn) {
     restarted_ = true;
-    unsteady_[turn.self] = turn.now.steady + kAftermath;
+    Unsettle(turn, turn.self);
   }
+  // The keys of `node` get another coordinator, or get their usual one back.
+  void Unsettle(const Turn& turn, NodeId node) { unsteady_[node] = turn.now.steady + kAftermath; }
   // This node is to stop. The peers that are up must be told.
   void Stop(const Turn& turn);
   bool stopping() const { return patience_.has_value(); }

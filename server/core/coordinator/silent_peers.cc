@@ -80,13 +80,18 @@ bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
 }
 
 NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas) {
-  NodeId first_up;
+  NodeId first_slow;
+  NodeId first_silent;
   for (const NodeId node : replicas.ids()) {
     if (!turn.Up(node)) continue;
-    if (!IsSilent(turn, node)) return node;
-    if (!first_up) first_up = node;
+    const bool is_silent = IsSilent(turn, node);
+    const bool is_slow =
+        turn.conditions.any_impaired() && turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids());
+    if (!is_silent && !is_slow) return node;
+    NodeId& first = is_silent ? first_silent : first_slow;
+    if (!first) first = node;
   }
-  return first_up;
+  return first_slow ? first_slow : first_silent;
 }
 
 }  // namespace gyre

@@ -30,7 +30,8 @@ class SilentPeers {
 
   // Pings a silent node again from time to time, because messages can be lost.
   bool IsSilent(const Turn& turn, NodeId node);
-  // The first replica that is up and not silent, or else the first that is up, or else zero.
+  // The first replica that is up, and neither silent nor slow (message/conditions.h). If there is none, a
+  // slow one comes before a silent one. Zero if none is up.
   NodeId FirstResponsive(const Turn& turn, const ReplicaSet& replicas);
 
  private:

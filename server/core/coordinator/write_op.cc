@@ -38,8 +38,7 @@ void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& cal
   if (absl::Status status = CheckQuorumsAreUp(turn, route); !status.ok()) return refuse(status);
 
   const bool may_forward = !origin.forwarded_by;
-  const NodeId coordinator = ChooseCoordinator(turn, request, region, route.replicas,
-                                               env.clock_is_off && may_forward, env.silent_peers);
+  const NodeId coordinator = ChooseCoordinator(turn, request, region, route, may_forward, env);
   if (coordinator != turn.self) {
     if (!may_forward) return refuse(NodesDisagree());
     return ForwardOp::Begin(turn, env, origin, coordinator, std::get<WriteCall>(std::move(request.call)),

@@ -11,6 +11,19 @@
 #include "server/core/coordinator/sloppy_quorum.h"
 
 namespace gyre {
+namespace {
+
+bool CanStoreQuorum(const Turn& turn, const WriteRoute& route, bool is_delete) {
+  int able = 0;
+  for (int slot = 0; slot < route.replicas.size(); ++slot) {
+    const NodeId node = route.replicas[slot];
+    if ((route.need.slots >> slot & 1) != 0 && turn.Up(node) && turn.conditions.CanStore(node, is_delete))
+      ++able;
+  }
+  return able >= route.need.need;
+}
+
+}  // namespace
 
 absl::Status SetWriteQuorums(const WriteRequest& request, std::string_view region, WriteRoute& route) {
   const KeyspaceSpec& keyspace = *request.keyspace;
@@ -40,28 +53,42 @@ absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route) {
 }
 
 NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
-                         const ReplicaSet& replicas, bool avoid_own_clock, SilentPeers& silent) {
+                         const WriteRoute& route, bool may_yield, OpEnv& env) {
+  const ReplicaSet& replicas = route.replicas;
   // During a rebalance, only the replicas that serve reads are sure to have the row.
   std::optional<ReplicaSet> readers;
   if (turn.layouts.moving())
     readers = ReplicaSet::ToRead(*turn.reads(), AsRead(turn, *request.keyspace), request.token, region);
 
+  // If too many disks are full, a full coordinator is the better one. It refuses the write at once, whereas
+  // another would leave the outcome unknown.
+  const Conditions& conditions = turn.conditions;
+  const bool avoids_impaired =
+      may_yield && conditions.any_impaired() && CanStoreQuorum(turn, route, request.is_delete());
+
   // The most serious drawback comes first. Among equal nodes, the preference list decides.
   const auto drawbacks = [&](int slot) {
     const NodeId node = replicas[slot];
+    const bool needs_forwarding = node != turn.self;
     const bool outside_quorum = !replicas.Counts(slot);
     const bool is_fallback = static_cast<bool>(replicas.hint_for(slot));
     const bool still_fetching = readers && readers->SlotOf(node) < 0;
-    const bool is_silent = node != turn.self && silent.IsSilent(turn, node);
-    const bool clock_is_off = avoid_own_clock && node == turn.self;
-    const bool needs_forwarding = node != turn.self;
+    const bool is_silent = needs_forwarding && env.silent_peers.IsSilent(turn, node);
+    const bool cannot_store = avoids_impaired && !conditions.CanStore(node, request.is_delete());
+    const bool clock_is_off = !needs_forwarding && may_yield && env.clock_is_off;
     const bool in_other_region = turn.IsFar(node);
-    return std::tuple(outside_quorum, is_fallback, still_fetching, is_silent, clock_is_off, needs_forwarding,
-                      in_other_region);
+    // This ranks below forwarding, because a slow node would have to forward over the same slow link.
+    const bool is_slow = avoids_impaired && conditions.IsSlowAmong(turn.layouts, node, replicas.ids());
+    return std::tuple(outside_quorum, is_fallback, still_fetching, is_silent, cannot_store, clock_is_off,
+                      needs_forwarding, in_other_region, is_slow);
   };
   int best = -1;
+  decltype(drawbacks(0)) least;
   for (int slot = 0; slot < replicas.size(); ++slot) {
-    if ((best < 0 || drawbacks(slot) < drawbacks(best)) && turn.Up(replicas[slot])) best = slot;
+    const auto found = drawbacks(slot);
+    if ((best >= 0 && found >= least) || !turn.Up(replicas[slot])) continue;
+    best = slot;
+    least = found;
   }
   assert(best >= 0);
   assert(replicas.Counts(best));

@@ -4,7 +4,7 @@
 #include <absl/status/status.h>
 #include <string_view>
 
-#include "server/core/coordinator/silent_peers.h"
+#include "server/core/coordinator/op_env.h"
 #include "server/core/coordinator/write_request.h"
 #include "server/core/layout/replica_set.h"
 
@@ -25,9 +25,10 @@ absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route);
 
 // The node that coordinates the write. That is normally this node if it is a primary replica, and otherwise
 // the first primary replica that is up; the definition has the full order. A fallback coordinates only if no
-// primary of the quorum group is up. With `avoid_own_clock`, this node yields to any other that is as
-// suitable. REQUIRES: CheckQuorumsAreUp has passed.
+// primary of the quorum group is up. If this node `may_yield`, it prefers another that is as suitable while
+// its own clock is off or its disk cannot store the write. A call that was forwarded must not yield again.
+// REQUIRES: CheckQuorumsAreUp has passed.
 NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
-                         const ReplicaSet& replicas, bool avoid_own_clock, SilentPeers& silent);
+                         const WriteRoute& route, bool may_yield, OpEnv& env);
 
 }  // namespace gyre

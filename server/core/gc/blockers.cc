@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 
 #include "ring/frozen_phrases.h"
 #include "server/core/layout/active_members.h"
@@ -54,6 +55,19 @@ void AddFormerMembers(const Turn& turn, std::vector<GcBlocker>& blockers) {
   }
 }
 
+// The others wait for such a node with their hints and their anti-entropy, so they are not to blame.
+void AddRefusingDisks(const Turn& turn, std::span<const NodeId> members, std::vector<GcBlocker>& blockers) {
+  for (const NodeId node : members) {
+    const Conditions::Disk disk = turn.conditions.DiskOf(node);
+    if (disk == Conditions::Disk::kWorking) continue;
+    blockers.push_back({node,
+                        disk == Conditions::Disk::kStalled
+                            ? "its disk does not respond"
+                            : "its disk is full or failing, so it cannot store the writes that it has missed",
+                        GcBlocker::Kind::kDiskRefuses});
+  }
+}
+
 // Returns nullopt if the member's `ready` keeps up with the time.
 std::optional<GcBlocker> WhyNotReady(const Turn& turn, NodeId node, const Report& report, uint64_t drift_ms) {
   if (report.wall_ms + drift_ms + kSlowClockMs < turn.time_ms)
@@ -82,8 +96,11 @@ std::vector<GcBlocker> FindBlockers(const Turn& turn, const MemberReports& repor
   }
   AddFormerMembers(turn, blockers);
   if (!blockers.empty()) return blockers;
+  AddRefusingDisks(turn, members, blockers);
+  const bool disks_refuse = !blockers.empty();
   for (const NodeId node : members) {
-    if (const auto blocker = WhyNotReady(turn, node, *report_of(node), drift_ms))
+    const std::optional<GcBlocker> blocker = WhyNotReady(turn, node, *report_of(node), drift_ms);
+    if (blocker && !(disks_refuse && blocker->kind == GcBlocker::Kind::kRoutine))
       blockers.push_back(*blocker);
   }
   if (!blockers.empty()) return blockers;

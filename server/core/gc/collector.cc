@@ -8,7 +8,7 @@
 namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
-  if (reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
+  if (is_idle() || reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
   if (replica_.disk_is_behind() || !replica_.disk().health().ok()) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
@@ -19,9 +19,9 @@ void Collector::Tick(const Turn& turn) {
       next_at_ = turn.now.steady + kMissedAgainAfter;
       return;
     }
-    if (!due()) return;
-    target_ = replica_.cuts().gc_watermark;
-    partly_ = replica_.row_cuts().lacks_gc_watermark();
+    target_ = limit();
+    done_before_ = std::max(done_before_, left_to_other());
+    partly_ = !is_early_ && replica_.row_cuts().lacks_gc_watermark();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
     NextKeyspace(turn);
@@ -73,7 +73,7 @@ void Collector::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page
 }
 
 std::optional<Micros> Collector::next_deadline() const {
-  if (reads() || (target_ == 0 && !missed_ && !due())) return std::nullopt;
+  if (is_idle() || reads()) return std::nullopt;
   return next_at_;
 }
 
@@ -81,7 +81,7 @@ void Collector::OnErased(const Turn& turn, const RowErased& answer) {
   const auto found = rows_.find(answer.op);
   if (found == rows_.end()) return;
   const Due& due = found->second;
-  const bool kept = answer.outcome == RowErased::kNothingToErase;
+  const bool kept = answer.outcome == RowErased::kNothingToErase && !is_early_;
   if (answer.outcome == RowErased::kFailed ||
       (kept && replica_.row_cuts().ForCollection(turn, due.row_key) < replica_.cuts().gc_watermark)) {
     missed_ = true;

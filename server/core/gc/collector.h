@@ -4,9 +4,13 @@
 // When the cut rises, this walks the part of the index below it, page by page, and of each row keeps what
 // lasts.
 //
+// A second instance walks the part above the GC watermark, while Cuts::expired is higher. It finds the values
+// that may be erased early, and passes over the tombstones.
+//
 // A value driven by its node. One page is under way at a time, with its rows: that is the budget.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -21,8 +25,12 @@ namespace gyre {
 
 class Collector final : public BackgroundJob {
  public:
-  Collector(Replica& replica, RequestRouter& router)
-      : replica_(replica), ids_(router.Register(*this, OpKind::kMovement)) {}
+  enum class UpTo : uint8_t { kGcWatermark, kExpired };
+
+  Collector(UpTo up_to, Replica& replica, RequestRouter& router)
+      : is_early_(up_to == UpTo::kExpired),
+        replica_(replica),
+        ids_(router.Register(*this, OpKind::kMovement)) {}
 
   void Tick(const Turn& turn) override;
   std::optional<Micros> next_deadline() const override;
@@ -45,10 +53,14 @@ class Collector final : public BackgroundJob {
     std::string collect_key;
   };
 
-  bool due() const { return replica_.cuts().gc_watermark > done_to_; }
+  uint64_t limit() const { return is_early_ ? replica_.cuts().expired : replica_.cuts().gc_watermark; }
+  uint64_t left_to_other() const { return is_early_ ? replica_.cuts().gc_watermark : 0; }
+  bool due() const { return limit() > std::max(done_to_, left_to_other()); }
+  bool is_idle() const { return target_ == 0 && !missed_ && !due(); }
   bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
 
+  const bool is_early_;
   Replica& replica_;
   OpSequence ids_;
   OpId page_op_ = 0;     // of the page that is being read; 0: none

@@ -11,6 +11,7 @@ void StableCut::Advance(const Turn& turn, const CutFacts& facts) {
   report_.incomplete = facts.incomplete();
   AdvanceReady(turn, facts);
   AdvanceConfirmed(turn, facts);
+  AdvanceExpired(turn);
   AdvanceExchanged(facts);
   AdvanceCut(turn, facts);
   tracker_.UpdateFromAll(turn, report_);
@@ -47,6 +48,13 @@ void StableCut::Confirm(const Turn& turn, const CutFacts& facts) {
   if (facts.ops.AnyBefore(begun_before_) || facts.holds_data_hints) return;
   assert(!turn.layouts.cut_rests() && !facts.hands_over);  // Rows that still move could pass for old ones.
   tracker_.disk().SaveConfirmed(turn, std::exchange(candidate_, 0));
+}
+
+// A time that is ahead of this node's clock was confirmed while all clocks were wrong.
+void StableCut::AdvanceExpired(const Turn& turn) {
+  if (!turn.conditions.AnyRefusesPuts()) return;
+  const uint64_t confirmed = Lowest(turn, &peer::CutReport::confirmed);
+  if (confirmed <= CounterOfMillis(turn.time_ms)) watermarks_.OnExpiredUpTo(confirmed);
 }
 
 // Anti-entropy does the work of this stage. HeartbeatJob tells it what all members have confirmed.

@@ -23,6 +23,11 @@
 // Nobody confirms during a rebalance, or while a former member may hold the only copy of a write. Below the
 // cut, such a write would be taken for a deleted one.
 //
+// A replica with a full disk refuses the values that it lacks, so stage 3 stalls. If its own expired values
+// had to wait for the cut, it would stay full. So while any disk is full, the members erase each value whose
+// expiry they have all confirmed (Cuts::expired). That needs no agreement on the rows, because the value's
+// version vector stays as a tombstone, and still supersedes whatever the value had replaced.
+//
 // tests/cases/cut_traces_test.cc has the traces that break weaker rules.
 #pragma once
 
@@ -79,6 +84,7 @@ class StableCut {
   void AdvanceConfirmed(const Turn& turn, const CutFacts& facts);
   void AdvanceExchanged(const CutFacts& facts);
   void AdvanceCut(const Turn& turn, const CutFacts& facts);
+  void AdvanceExpired(const Turn& turn);
   void Confirm(const Turn& turn, const CutFacts& facts);
 
   WatermarkTracker& tracker_;

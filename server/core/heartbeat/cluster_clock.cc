@@ -16,6 +16,12 @@ void ClusterClock::Check(const Turn& turn) {
   Agree(turn);
 }
 
+Micros ClusterClock::RoundTripInRegion(const Turn& turn) const {
+  std::vector<NodeId> members = ActiveMembers(turn.layouts);
+  std::erase_if(members, [&](NodeId node) { return turn.IsFar(node); });
+  return peers_.MedianRoundTrip(turn.now, members);
+}
+
 peer::ClockSample ClusterClock::SampleFor(const Turn& turn, NodeId node, uint64_t newest) const {
   peer::ClockSample sample;
   peers_.Stamp(turn.now, node, sample);

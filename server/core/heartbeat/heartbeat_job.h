@@ -1,7 +1,8 @@
 // Connects heartbeats with the two agreements that they carry: on the time, and on the stable cut.
 //
 // Each round (heartbeat_sender.h) advances the stable cut, sends a heartbeat if one is due, and checks this
-// node's clock. Each heartbeat that arrives updates both agreements.
+// node's clock and its condition (self_check.h). Each heartbeat that arrives updates both agreements, and the
+// sender's condition.
 #pragma once
 
 #include "server/core/coordinator/coordinator.h"
@@ -9,6 +10,7 @@
 #include "server/core/gc/stable_cut.h"
 #include "server/core/heartbeat/cluster_clock.h"
 #include "server/core/heartbeat/heartbeat_sender.h"
+#include "server/core/heartbeat/self_check.h"
 #include "server/core/message/background_job.h"
 #include "server/core/movement/range_cleanup.h"
 #include "server/core/repair/exchange/exchange.h"
@@ -24,7 +26,7 @@ class HeartbeatJob final : public BackgroundJob {
     ClusterClock& clock;
     Exchange& exchange;
     const Coordinator& coordinator;
-    const Restarts& restarts;
+    Restarts& restarts;
     const Handoff& handoff;
     const RangeCleanup& cleanup;
   };
@@ -43,6 +45,10 @@ class HeartbeatJob final : public BackgroundJob {
   void OnPeerLost(const Turn&, NodeId node) override;
   void OnRefillComplete(const Turn& turn);
   void OnWatermarksCommitted(const CutMarks& marks, bool ok);
+  void OnDiskChanged() { sender_.RequestRound(); }
+  void OnBatchEnded() {
+    if (self_check_.OnBatchEnded()) sender_.RequestRound();
+  }
   // The notices for `node` have changed.
   void Notify(const Turn& turn, NodeId node) { sender_.SendTo(turn, node); }
 
@@ -54,12 +60,14 @@ class HeartbeatJob final : public BackgroundJob {
 
  private:
   CutFacts GatherFacts(const Turn& turn) const;
+  void SetCondition(const Turn& turn, NodeId node, const peer::Condition& condition) const;
   uint64_t drift_ms() const { return parts_.clock.agreed().drift_ms; }
 
   const Parts parts_;
   WatermarkTracker tracker_;
   StableCut stable_cut_;
   std::vector<GcBlocker> blockers_;
+  SelfCheck self_check_;
   HeartbeatSender sender_;
   bool was_incomplete_ = false;
 };

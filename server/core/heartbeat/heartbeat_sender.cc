@@ -11,8 +11,13 @@ bool HeartbeatSender::IsDueSoon(const Turn& turn) const {
   return turn.now.steady + lead >= broadcast_at_;
 }
 
-void HeartbeatSender::FinishRound(const Turn& turn, const peer::CutReport& report) {
-  if (IsDue(turn) || IsUrgent(turn, report)) Broadcast(turn, report);
+void HeartbeatSender::FinishRound(const Turn& turn, const peer::CutReport& report,
+                                  const peer::Condition& condition) {
+  if (IsDue(turn) || IsUrgent(turn, report) || IsUrgent(turn, condition)) {
+    report_ = report;
+    condition_ = condition;
+    Broadcast(turn);
+  }
   next_round_at_ = std::min(broadcast_at_, turn.now.steady + kRoundEvery);
 }
 
@@ -23,8 +28,13 @@ bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::CutReport& report) 
          report.cut != report_.cut || report.gc_watermark != report_.gc_watermark;
 }
 
-void HeartbeatSender::Broadcast(const Turn& turn, const peer::CutReport& report) {
-  report_ = report;
+bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::Condition& condition) const {
+  if (condition.disk != condition_.disk) return true;
+  const auto is_long = [](Micros round_trip) { return round_trip >= Conditions::kSlowFrom; };
+  return is_long(condition.round_trip) != is_long(condition_.round_trip) && !IsLarge(turn.view()->layout);
+}
+
+void HeartbeatSender::Broadcast(const Turn& turn) {
   broadcast_ms_ = turn.now.wall_ms;
   broadcast_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kRoundEvery);
   for (const NodeId node : ActiveMembers(turn.layouts)) {
@@ -41,6 +51,7 @@ void HeartbeatSender::SendTo(const Turn& turn, NodeId node) {
 peer::Heartbeat HeartbeatSender::HeartbeatFor(const Turn& turn, NodeId node) const {
   peer::Heartbeat heartbeat = {report_,
                                sources_.clock.SampleFor(turn, node, sources_.replica.clock().newest())};
+  heartbeat.condition = condition_;
   sources_.restarts.Stamp(node, heartbeat.notices);
   // While hints are being counted, more may follow for any node.
   const std::map<NodeId, HintCount>& hints = sources_.replica.hints().by_node();

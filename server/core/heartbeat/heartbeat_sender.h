@@ -2,7 +2,8 @@
 //
 // Every member sends heartbeats to all others, so their number grows with the square of the cluster's size.
 // A small cluster sends one every second, and at once when its stable cut advances, so that tombstones are
-// collected soon. A large cluster (layout/neighbours.h) sends only every 4.5 seconds.
+// collected soon. A large cluster (layout/neighbours.h) sends only every 4.5 seconds. Both announce at once
+// that the state of the disk has changed.
 //
 // The node works in *rounds*, at least once a second. A round computes a new CutReport (heartbeat_job.h), and
 // FinishRound broadcasts it if a heartbeat is due. Between rounds, SendTo repeats the last broadcast report
@@ -40,7 +41,7 @@ class HeartbeatSender {
   // durable in time for the broadcast.
   bool IsDueSoon(const Turn& turn) const;
 
-  void FinishRound(const Turn& turn, const peer::CutReport& report);
+  void FinishRound(const Turn& turn, const peer::CutReport& report, const peer::Condition& condition);
   // Ends a round of a node that has no layout yet.
   void SkipRound(const Turn& turn) { next_round_at_ = turn.now.steady + kRoundEvery; }
   void RequestRound() { next_round_at_ = {}; }
@@ -54,6 +55,8 @@ class HeartbeatSender {
 
   // This node's wall clock at the last broadcast, or 0.
   uint64_t broadcast_ms() const { return broadcast_ms_; }
+  // As last broadcast.
+  const peer::Condition& condition() const { return condition_; }
 
  private:
   static constexpr Micros kRoundEvery = Seconds(1);
@@ -61,7 +64,8 @@ class HeartbeatSender {
   static constexpr Micros kSoon = Millis(50);
 
   bool IsUrgent(const Turn& turn, const peer::CutReport& report) const;
-  void Broadcast(const Turn& turn, const peer::CutReport& report);
+  bool IsUrgent(const Turn& turn, const peer::Condition& condition) const;
+  void Broadcast(const Turn& turn);
   peer::Heartbeat HeartbeatFor(const Turn& turn, NodeId node) const;
 
   const Sources sources_;
@@ -69,7 +73,9 @@ class HeartbeatSender {
   Micros next_round_at_;
   Micros broadcast_at_;
   uint64_t broadcast_ms_ = 0;
-  peer::CutReport report_;  // As last broadcast.
+  // As last broadcast.
+  peer::CutReport report_;
+  peer::Condition condition_;
 };
 
 }  // namespace gyre

@@ -125,4 +125,17 @@ int64_t PeerClocks::OffsetMs(Now now, std::span<const NodeId> members) const {
   return own - *median;
 }
 
+Micros PeerClocks::MedianRoundTrip(Now now, std::span<const NodeId> peers) const {
+  std::vector<int64_t> round_trips_ms;
+  for (const NodeId node : peers) {
+    const Clock* const clock = Find(now, node);
+    if (clock != nullptr && clock->offsets.most != kUnbounded)
+      round_trips_ms.push_back(clock->offsets.most - clock->offsets.least + 1);
+  }
+  if (round_trips_ms.empty()) return {};
+  const auto median = round_trips_ms.begin() + static_cast<ptrdiff_t>((round_trips_ms.size() - 1) / 2);
+  std::ranges::nth_element(round_trips_ms, median);
+  return Millis(*median);
+}
+
 }  // namespace gyre

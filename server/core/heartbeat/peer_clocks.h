@@ -41,6 +41,9 @@ class PeerClocks {
   // (of two, of the slower one); negative: behind. 0 while no other clock is known.
   int64_t OffsetMs(Now now, std::span<const NodeId> members) const;
 
+  // The lower median of the last round trips to `peers`, rounded up to milliseconds. Zero if none is known.
+  Micros MedianRoundTrip(Now now, std::span<const NodeId> peers) const;
+
  private:
   static constexpr Micros kForgottenAfter = Seconds(10);
   static constexpr int64_t kRoundTripMaxMs = 1000;  // of a message that OffsetMs goes by

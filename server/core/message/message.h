@@ -202,11 +202,24 @@ struct Notices {
   bool releases = false;    // The receiver is stopping, and no call of the sender needs it any more.
   bool owes_hints = false;  // The sender holds hints for the receiver, or is still counting its hints.
 };
+// How well the sender can work (conditions.h). The numbers of Disk are part of the wire format.
+struct Condition {
+  enum class Disk : uint8_t {
+    kWorking,
+    kRefusesPuts,
+    kRefusesDeletes,  // It refuses puts, too.
+    kStalled,         // It has finished no write for a second.
+  };
+  Disk disk = Disk::kWorking;
+  Micros round_trip = {};  // The median to the other members of its region. Zero if it is unknown.
+  bool operator==(const Condition&) const = default;
+};
 // The first message on each link, and then a regular one. Its name on the wire is CutState.
 struct Heartbeat {
   CutReport cuts = {};
   ClockSample clock = {};
   Notices notices = {};
+  Condition condition = {};
 };
 
 // The part of the space budget that a round needs.

@@ -5,6 +5,7 @@
 #include <absl/container/flat_hash_set.h>
 #include <memory>
 
+#include "server/core/message/conditions.h"
 #include "server/core/message/laggards.h"
 #include "server/core/message/links.h"
 #include "server/core/message/message.h"
@@ -19,6 +20,7 @@ struct Turn {
   Outbox& out;
   Laggards& laggards;  // of reads; whoever asks several replicas notes and heeds them
   Links& links;
+  Conditions& conditions;
   uint64_t time_ms = now.wall_ms;  // The time of day that the members agree on. Writes are stamped with it.
 
   // The newest layout; nullptr before the cluster has formed.

@@ -13,24 +13,24 @@ namespace {
 
 // The hint may have counted towards W. So it may be erased only once the other replicas provide as many
 // copies as that quorum promised; they may be in any region. Returns no receivers until they can.
-std::vector<NodeId> ReceiversForDeadTarget(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
-                                           NodeId target, std::span<const NodeId> replicas) {
+std::vector<NodeId> ReceiversInsteadOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
+                                       NodeId target, std::span<const NodeId> replicas) {
   const auto is_down = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
   if (std::ranges::any_of(replicas, is_down)) return {};
   const Replication replication = turn.reads()->ReplicationOf(keyspace);
   std::vector<NodeId> up = replication.NodesOf(replication.HoldersOf(token));
-  std::erase_if(up, [&](NodeId node) { return !turn.Up(node); });
+  std::erase_if(up, [&](NodeId node) { return !turn.Up(node) || node == target; });
   const size_t promised =
       replication.GroupOf(turn.layouts.RegionOf(target)).QuorumSize(Replication::Need::kWrite);
   if (up.size() < promised) return {};
   std::vector<NodeId> others(replicas.begin(), replicas.end());
-  std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node); });
+  std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node) || node == target; });
   return others;
 }
 
 // Empty if the hint cannot be delivered at present.
 std::vector<NodeId> ReceiversOfHint(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
-                                    NodeId target) {
+                                    NodeId target, bool has_data) {
   ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   if (const View* const previous = turn.layouts.other.get()) {
     const KeyspaceSpec* const there = previous->Keyspace(keyspace.id);
@@ -38,7 +38,11 @@ std::vector<NodeId> ReceiversOfHint(const Turn& turn, const KeyspaceSpec& keyspa
   }
   const std::span<const NodeId> ids = replicas.ids();
   if (replicas.SlotOf(target) >= 0) {
-    if (turn.layouts.GaveUp(target)) return ReceiversForDeadTarget(turn, keyspace, token, target, ids);
+    if (turn.layouts.GaveUp(target)) return ReceiversInsteadOf(turn, keyspace, token, target, ids);
+    if (has_data && turn.conditions.RefusesPuts(target) && !turn.layouts.moving()) {
+      std::vector<NodeId> others = ReceiversInsteadOf(turn, keyspace, token, target, ids);
+      if (!others.empty()) return others;
+    }
     return {target};
   }
 
@@ -81,7 +85,7 @@ HintPlan PlanHint(const Turn& turn, const Replica& replica, const LoadedHint& lo
   const RecordBytes data = IsEmptyRecord(loaded.hint) || is_outdated(loaded.hint) ? nullptr : loaded.hint;
   const bool has_row = loaded.row && !(replica.refilling() && is_outdated(loaded.row));
 
-  std::vector<NodeId> receivers = ReceiversOfHint(turn, *keyspace, token, loaded.target);
+  std::vector<NodeId> receivers = ReceiversOfHint(turn, *keyspace, token, loaded.target, data != nullptr);
   const bool to_target = !receivers.empty() && receivers.front() == loaded.target;
   if (!to_target && data == nullptr) return {kEraseObsolete};
   const absl::StatusOr<CutRecord> combined =

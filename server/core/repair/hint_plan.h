@@ -3,6 +3,9 @@
 // Normally the hint goes to its target. If the target is no longer a replica of the key, a data hint goes to
 // one of the current replicas. If the target was declared dead, a data hint goes to all other replicas. In
 // both cases a marker is obsolete, because it never counted as a copy.
+//
+// A data hint also goes to all other replicas if the target's disk is full. Otherwise it would hold back the
+// stable cut, and with it the expiry that frees that disk. Anti-entropy repairs the target later.
 #pragma once
 
 #include <string_view>

@@ -25,6 +25,9 @@ struct Cuts {
   uint64_t cut = 0;
   // Every member has held this cut. This node erases the tombstones and expired values up to it.
   uint64_t gc_watermark = 0;
+  // This node erases the values that have expired up to it, even above the GC watermark, but keeps their
+  // version vectors. Every member has confirmed it. It rises only while a disk is full (gc/stable_cut.h).
+  uint64_t expired = 0;
   // The highest GC watermark that any member has reported. Tombstones up to it may be gone somewhere.
   uint64_t forgotten = 0;
   // The highest `cut` that any member has reported. Every complete replica has seen all writes up to it.
@@ -54,6 +57,7 @@ struct Cuts {
     if (confirmed < before.confirmed) return "confirmed";
     if (cut < before.cut && !refill_has_ended) return "cut";
     if (gc_watermark < before.gc_watermark) return "gc_watermark";
+    if (expired < before.expired) return "expired";
     if (forgotten < before.forgotten) return "forgotten";
     if (highest < before.highest) return "highest";
     if (heard_of < before.heard_of) return "heard_of";

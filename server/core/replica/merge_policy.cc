@@ -31,7 +31,7 @@ bool IsOutdated(const Turn& turn, const RowCuts& local, std::string_view row_key
   const uint64_t cut = local.ForIntake(turn, row_key);
   if (theirs.cut >= cut || IsEmptyRecord(theirs.record)) return false;
   if (NewestCounter(*theirs.record) <= cut) return DecodeRecord(*theirs.record).ok();
-  return LacksOldValue(own, theirs.record, cut);
+  return LacksOldValue(own, theirs.record, cut, local.cuts().confirmed);
 }
 
 absl::StatusOr<Intake> JudgeAndMerge(const Turn& turn, const RowCuts& local, std::string_view row_key,
@@ -46,7 +46,8 @@ absl::StatusOr<Intake> JudgeAndMerge(const Turn& turn, const RowCuts& local, std
     return Intake{Intake::kTaken, *std::move(verified)};
   }
   const bool healed = *merged != own && local.state.IsComplete(row_key) &&
-                      LacksOldValue(own, *merged, local.cuts().cut) && IsReplicaOf(turn, row_key);
+                      LacksOldValue(own, *merged, local.cuts().cut, local.cuts().confirmed) &&
+                      IsReplicaOf(turn, row_key);
   return Intake{healed ? Intake::kHealed : Intake::kTaken, *std::move(merged)};
 }
 

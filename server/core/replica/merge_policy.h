@@ -15,6 +15,9 @@
 // Here the GC watermark is the highest that any member has reported (Cuts::forgotten). An orphaned range
 // accepts every record, because it had no source to copy from (orphans.h).
 //
+// A value that had expired by `confirmed` is never missed, because this node may have erased it early, also
+// in an earlier run (Cuts::expired).
+//
 // A replica that is complete for the key (replica_state.h) never drops a value because a peer lacks it, for
 // the peer may have lost it silently. But an incomplete one may itself hold deleted values. If a peer lacks
 // one of its old values, the row is *disputed*, and the value is dropped once all complete replicas have

@@ -121,7 +121,9 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   // A put may arrive after what has replaced it, and then no commit holds it.
   if (!below && merged != store.record) Remember(turn, *store.record, nullptr);
   // The sender had less than this node, or what is superseded: it learns that here and not by another round.
-  const bool more = store.return_more && (merged == nullptr || *merged != *store.record);
+  // But it is no news that this node has collected the record before the sender has.
+  const bool more = store.return_more && !SameRecord(merged, store.record) &&
+                    (below || merged != nullptr || row_cuts().WithoutCollectible(turn, key, store.record));
   if (more) {
     turn.Send(input.from, 0,
               peer::StoreRow{.row_key = store.row_key,

@@ -139,6 +139,8 @@ class Replica {
   bool holds_no_data_hints() const { return !hints_.has_data_hints() && !hints_on_their_way(); }
   bool holds_no_hints() const { return hints_.by_node().empty() && !hints_on_their_way(); }
 
+  // Whether a row or the clock's state is on its way to the disk.
+  bool awaits_disk() const { return commits_begun_ != commits_ended_ || clock_on_its_way_; }
   // Too much waits for the disk already: whoever can wait with what leads to more commits should.
   bool disk_is_behind() const {
     return bytes_on_the_way_ > kBytesOnTheWayMax || disputed_.size() > kDisputedMax / 8;

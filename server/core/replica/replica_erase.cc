@@ -31,7 +31,7 @@ void Replica::Erase(const Turn& turn, EraseRow asked) {
 RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const RecordBytes& row) const {
   switch (asked.cause) {
     case RowCause::kCollected:
-      return Collected(row, row_cuts().ForCollection(turn, asked.row_key));
+      return row_cuts().WithoutCollectible(turn, asked.row_key, row);
     case RowCause::kDelivered:
       assert(IsHintKey(asked.row_key));
       return nullptr;

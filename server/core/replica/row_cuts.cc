@@ -30,8 +30,9 @@ uint64_t RowCuts::ForIntake(const Turn& turn, std::string_view row_key) const {
 // Most records hold nothing to collect, and then the row's own cut need not be looked up.
 RecordBytes RowCuts::WithoutCollectible(const Turn& turn, std::string_view row_key,
                                         RecordBytes record) const {
-  if (record == nullptr || CollectibleFrom(*record) > cuts().gc_watermark) return record;
-  return Collected(std::move(record), ForCollection(turn, row_key));
+  if (record == nullptr || CollectibleFrom(*record) > std::max(cuts().gc_watermark, cuts().expired))
+    return record;
+  return Collected(std::move(record), ForCollection(turn, row_key), cuts().expired);
 }
 
 }  // namespace gyre

@@ -46,7 +46,8 @@ struct RowCuts {
   }
   // True while this node refills, and after a refill or a join until its cut has reached the GC watermark.
   bool lacks_gc_watermark() const { return state.refilling() || cuts().cut < cuts().gc_watermark; }
-  // `record` without the tombstones and expired values up to ForCollection. It may be nullptr.
+  // `record` without the tombstones up to ForCollection, and the values that have expired by then or by
+  // Cuts::expired. It may be nullptr.
   RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
 
   // The ranges in which no cut applies to arriving records, or nullptr if there are none any more.

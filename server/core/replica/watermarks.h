@@ -41,6 +41,7 @@ class Watermarks {
   // A GC watermark above `present` comes from a wrong clock, so this node erases nothing by it.
   void OnPeerWatermarks(const peer::CutReport& report, uint64_t present);
   void OnAllMembersHold(uint64_t cut);
+  void OnExpiredUpTo(uint64_t timestamp) { cuts_.expired = std::max(cuts_.expired, timestamp); }
   // A replica has answered a read under this cut.
   void OnReadUnder(uint64_t cut) { RaiseHighest(cut); }
   // In each range of this node, some complete replica holds `cut`.

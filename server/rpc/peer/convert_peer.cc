@@ -257,7 +257,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
            .ahead = state.ahead(),
            .checked_least_ms = state.checked_least_ms(),
            .checked_most_ms = state.checked_most_ms()},
-          {.stopping = state.stopping(), .releases = state.releases(), .owes_hints = state.owes_hints()}};
+          {.stopping = state.stopping(), .releases = state.releases(), .owes_hints = state.owes_hints()},
+          {.disk = static_cast<peer::Condition::Disk>(
+               std::min(state.disk(), static_cast<uint32_t>(peer::Condition::Disk::kStalled))),
+           .round_trip = Millis(state.round_trip_ms())}};
       return message;
     }
     case v1::PeerMessage::kPropose: {

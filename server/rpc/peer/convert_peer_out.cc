@@ -95,6 +95,8 @@ struct ToWire {
     state.set_stopping(from.notices.stopping);
     state.set_releases(from.notices.releases);
     state.set_owes_hints(from.notices.owes_hints);
+    state.set_disk(static_cast<uint32_t>(from.condition.disk));
+    state.set_round_trip_ms(static_cast<uint32_t>(from.condition.round_trip.value / 1000));
   }
 
   void operator()(peer::Propose& from) const {

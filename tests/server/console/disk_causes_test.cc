@@ -57,6 +57,24 @@ TEST_F(DiskCauses, ANodeWhoseAbsenceKeepsTombstones) {
          {"ssh db-3 sudo systemctl restart gyred"});
 }
 
+TEST_F(DiskCauses, ItsOwnDiskKeepsTombstones) {
+  cluster.facts(2).set_collectible(1200);
+  cluster.status.mutable_stable_cut()->set_lag_ms(3'600'000);
+  cluster.HoldCutBack(2, "reworded", v1::CutBlocker::DISK_REFUSES);
+  Expect(MadeUpCluster::Id(2) + " can store the missed writes. The store holds live data.", {});
+}
+
+TEST_F(DiskCauses, AnotherFullDiskKeepsTombstones) {
+  cluster.facts(2).set_collectible(1200);
+  cluster.status.mutable_stable_cut()->set_lag_ms(3'600'000);
+  cluster.HoldCutBack(3, "reworded", v1::CutBlocker::DISK_REFUSES);
+  Expect(MadeUpCluster::Id(3) + " can store the missed writes. The rest is live data.", {"ssh db-3 df -h"});
+  const health::Health report = cluster.Judge();
+  const auto tombstones = std::ranges::find(report.findings, "tombstones", &health::Finding::kind);
+  ASSERT_NE(tombstones, report.findings.end());
+  EXPECT_EQ(tombstones->steps.at(0).commands.at(0), "ssh db-3 df -h");
+}
+
 TEST_F(DiskCauses, OtherFiles) {
   SetMiB("gyre_disk_occupied_bytes", 10);
   Expect("Files outside the data directory take 800 MiB.", {});

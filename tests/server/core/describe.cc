@@ -191,7 +191,10 @@ std::string Describe(const Message& message) {
                    const peer::CutReport& state = heartbeat.cuts;
                    return "ready to " + std::to_string(state.ready) + ", confirmed " +
                           std::to_string(state.confirmed) + ", exchanged " + std::to_string(state.exchanged) +
-                          ", holds " + std::to_string(state.cut) + (state.incomplete ? ", filling" : "");
+                          ", holds " + std::to_string(state.cut) + (state.incomplete ? ", filling" : "") +
+                          ", disk " + std::to_string(static_cast<int>(heartbeat.condition.disk)) +
+                          ", round trip " + std::to_string(heartbeat.condition.round_trip.value / 1000) +
+                          " ms";
                  },
              },
              message.body);

@@ -31,7 +31,8 @@ struct TurnOfA {
   Outbox out;
   Laggards laggards;
   Links links;
-  Turn turn{{.steady = Seconds(1), .wall_ms = 1'000'000}, kA, layouts, up, out, laggards, links};
+  Conditions conditions;
+  Turn turn{{.steady = Seconds(1), .wall_ms = 1'000'000}, kA, layouts, up, out, laggards, links, conditions};
 
   // Whom something was sent to, in order, and forgets it.
   std::vector<NodeId> Asked() {

@@ -45,6 +45,8 @@ TEST(PeerBytes, OfAHeartbeat) {
   ExpectBytes(peer::Heartbeat{.notices = {.stopping = true}}, "080772025801");
   ExpectBytes(peer::Heartbeat{.notices = {.releases = true}}, "080772026001");
   ExpectBytes(peer::Heartbeat{.notices = {.owes_hints = true}}, "080772026801");
+  ExpectBytes(peer::Heartbeat{.condition = {peer::Condition::Disk::kRefusesDeletes, Millis(5)}},
+              "08077206880102900105");
 }
 
 TEST(PeerBytes, OfAPing) {

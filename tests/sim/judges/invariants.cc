@@ -133,7 +133,7 @@ void Invariants::RowDurable(const SimNode& node, const RowCommit& change) {
     if (MayDrop(node, row_key) || node.lane().node().steps().older_copy || replica.refilling()) return;
   }
   if (change.cause == RowCause::kVetted) world_.Add(Count::kVetted);
-  const RecordBytes lasts = Collected(before, replica.cuts().gc_watermark);
+  const RecordBytes lasts = Collected(before, replica.cuts().gc_watermark, replica.cuts().expired);
   if (lasts != before) world_.Add(Count::kCollected);
   // A node that fills takes the row of the full replicas in place of an old one.
   const bool fills = !replica.state().IsComplete(row_key) || change.cause == RowCause::kVetted;
@@ -178,10 +178,14 @@ void Invariants::Acknowledged(const Event& event, const WriteResult& result, uin
 void Invariants::Converged(const std::string& row_key, const std::vector<SimNode*>& replicas) {
   // What one has collected already the others are about to.
   uint64_t cut = 0;
-  for (SimNode* replica : replicas) cut = std::max(cut, replica->lane().node().replica().cuts().gc_watermark);
-  const RecordBytes first = Collected(replicas.front()->Durable(row_key), cut);
+  uint64_t expired = 0;
   for (SimNode* replica : replicas) {
-    const RecordBytes other = Collected(replica->Durable(row_key), cut);
+    cut = std::max(cut, replica->lane().node().replica().cuts().gc_watermark);
+    expired = std::max(expired, replica->lane().node().replica().cuts().expired);
+  }
+  const RecordBytes first = Collected(replicas.front()->Durable(row_key), cut, expired);
+  for (SimNode* replica : replicas) {
+    const RecordBytes other = Collected(replica->Durable(row_key), cut, expired);
     const bool same_bytes = first == nullptr || other == nullptr ? first == other : *first == *other;
     if (same_bytes != (Decode(first) == Decode(other))) {
       Fail(*replica, "equal records with unequal bytes, or the reverse, of " + DescribeRowKey(row_key));

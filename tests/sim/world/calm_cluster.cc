@@ -131,7 +131,12 @@ void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<
   if (loses) std::erase_if(batch, std::bind_front(loses, from.id().value - 1, to.value - 1));
   const Micros delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch) +
                        sites_.Carry(world_.now(), from.region(), node(to.value - 1).region(), batch);
-  world_.In(delay, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
+  Micros arrival = world_.now() + delay;
+  if (delays) {
+    Micros& last = last_arrival_[{from.id().value - 1, to.value - 1}];
+    arrival = last = std::max(last, arrival + delays(from.id().value - 1, to.value - 1));
+  }
+  world_.At(arrival, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
     for (Message& message : sent) node(to.value - 1).Push(FromPeer{sender, layout, std::move(message)});
   });
 }

@@ -55,6 +55,8 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   // Each sees what a node sends. False loses it.
   std::function<bool(size_t from, size_t to, const std::vector<Message>& batch)> on_frame;
   std::function<bool(size_t from, size_t to, const control::Message& message)> on_control;
+  // What it returns is added to the time that a batch takes. Later batches of the same link wait for it.
+  std::function<Micros(size_t from, size_t to)> delays;
   // True loses one message of a batch.
   std::function<bool(size_t from, size_t to, const Message& message)> loses;
 
@@ -86,6 +88,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   std::map<std::string, size_t> by_address_;
   std::set<size_t> linked_;
   std::map<size_t, Wire> inbound_;
+  std::map<std::pair<size_t, size_t>, Micros> last_arrival_;  // Used only with `delays`.
   Sites sites_;
   std::set<size_t> side_;
   uint64_t last_ticket_ = 0;

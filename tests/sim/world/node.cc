@@ -193,14 +193,21 @@ void SimNode::PauseUntil(Micros when) {
 }
 
 void SimNode::SetDiskFull(bool full) {
-  if (full) world_.Add(Count::kDiskFull);
-  world_.Trace(name_, [&] { return full ? "disk is full" : "disk has room again"; });
-  disk_full_ = full;
   // Within its reserve a disk still takes some writes.
-  const auto takes =
-      static_cast<StoreHealth::Takes>(full && !world_.scripted() ? world_.random().Below(5) : 0);
-  engine_.SetDiskFull(full && takes == StoreHealth::Takes::kNothing);
-  Push(StoreHealth{full ? absl::ResourceExhaustedError("the disk is full") : absl::OkStatus(), takes});
+  if (full)
+    return FillDisk(static_cast<StoreHealth::Takes>(world_.scripted() ? 0 : world_.random().Below(5)));
+  world_.Trace(name_, [] { return "disk has room again"; });
+  disk_full_ = false;
+  engine_.SetDiskFull(false);
+  Push(StoreHealth{});
+}
+
+void SimNode::FillDisk(StoreHealth::Takes takes) {
+  world_.Add(Count::kDiskFull);
+  world_.Trace(name_, [] { return "disk is full"; });
+  disk_full_ = true;
+  engine_.SetDiskFull(takes == StoreHealth::Takes::kNothing);
+  Push(StoreHealth{absl::ResourceExhaustedError("the disk is full"), takes});
 }
 
 void SimNode::Heal() {
@@ -335,7 +342,7 @@ void SimNode::Commit(Batch batch) {
   }
   committing_ = std::move(batch);
   const Micros delay = world_.random().Skewed({100}, healed_ ? commit_max_healed_ : commit_max_);
-  world_.In(delay, [this, life = life_] {
+  world_.At(std::max(world_.now() + delay, stalled_until_), [this, life = life_] {
     if (life == life_ && committing_) EndCommit();
   });
 }

@@ -94,6 +94,10 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
     slept_ms_ += ms;
   }
   void SetDiskFull(bool full);
+  // As SetDiskFull(true), with a given level.
+  void FillDisk(StoreHealth::Takes takes);
+  // No commit ends before `when`.
+  void StallDiskUntil(Micros when) { stalled_until_ = when; }
   // From now on the disk works.
   void Heal();
   void Afflict() { healed_ = false; }
@@ -171,6 +175,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   Micros commit_max_;
   Micros commit_max_healed_ = Millis(2);
   Micros paused_until_;
+  Micros stalled_until_;
   std::optional<Micros> wake_;
   int idle_turns_ = 0;
   std::vector<Input> inbox_;

@@ -76,6 +76,9 @@ enum class Count : uint8_t {
   kFallbackSiblings,
   kKilobytesLacked,
   kKilobytesCarried,
+  // Only beside an impaired node.
+  kCallsDue,
+  kExpiredBesideFull,
   // Only with sets.
   kMembersPresent,
   kMembersAbsent,
@@ -150,6 +153,8 @@ inline constexpr std::array kCountNames = {"ok",
                                            "values of fallbacks that got a sibling",
                                            "kB lacked behind slow links",
                                            "kB carried for them",
+                                           "calls that had to succeed",
+                                           "values expired beside a full disk",
                                            "members of sets found present",
                                            "found absent",
                                            "regions cut off",
@@ -175,6 +180,7 @@ enum class SimulationKind : uint8_t {
   kRecoveries,  // faults during the recovery from other faults (recoveries.h)
   kPutPages,    // as kRecoveries, and most puts are first tried as pages
   kAftermath,   // one fault on a calm cluster (aftermath/aftermath.h)
+  kImpaired,    // calls beside one impaired node (impaired/impaired.h)
 };
 
 class World {

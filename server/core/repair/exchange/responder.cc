@@ -6,8 +6,7 @@
 namespace gyre {
 
 std::vector<Row> LastingRows(const Turn& turn, const Replica& replica, std::vector<Row> rows) {
-  for (Row& row : rows)
-    row.record = Collected(row.record, replica.row_cuts().ForCollection(turn, row.row_key));
+  for (Row& row : rows) row.record = replica.row_cuts().WithoutCollectible(turn, row.row_key, row.record);
   std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
   return rows;
 }

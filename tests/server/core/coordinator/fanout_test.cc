@@ -33,8 +33,14 @@ TEST_F(FanoutTest, OfOthersAllThatIsAskedInAMomentAsksTheSameAndEachHasItsMoment
   for (int moment = 0; moment < 200; ++moment) {
     std::vector<NodeId> others;
     for (const int64_t millis : {0, 9}) {
-      const Turn at{
-          {.steady = Millis(10 * moment + millis), .wall_ms = 1}, kA, layouts, up, out, laggards, links};
+      const Turn at{{.steady = Millis(10 * moment + millis), .wall_ms = 1},
+                    kA,
+                    layouts,
+                    up,
+                    out,
+                    laggards,
+                    links,
+                    conditions};
       Fanout fanout = Of(2);
       fanout.Start(at, Ask());
       others.push_back(Take().at(1));
@@ -79,7 +85,7 @@ TEST_F(FanoutTest, AHedgeAsksOneMoreUntilNoneIsLeft) {
 
 TEST_F(FanoutTest, WhoIsOvertakenByAHedgeIsAskedLastForASecond) {
   const auto second_at = [&](Micros when) {
-    const Turn at{{.steady = when, .wall_ms = 1}, kA, layouts, up, out, laggards, links};
+    const Turn at{{.steady = when, .wall_ms = 1}, kA, layouts, up, out, laggards, links, conditions};
     Fanout fanout = Of(2);
     fanout.Start(at, Ask());
     return Take().at(1);

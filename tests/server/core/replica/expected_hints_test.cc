@@ -9,7 +9,7 @@ namespace gyre {
 namespace {
 
 struct ExpectedHintsTest : testing::Test, TurnOfA {
-  Turn Now() { return {{.steady = time, .wall_ms = 1}, kA, layouts, up, out, laggards, links}; }
+  Turn Now() { return {{.steady = time, .wall_ms = 1}, kA, layouts, up, out, laggards, links, conditions}; }
   bool any() const { return expected.any(time); }
 
   // Each second, all members but `silent` send a heartbeat.

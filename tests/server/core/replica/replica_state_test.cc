@@ -44,7 +44,8 @@ class ReplicaStateTest : public testing::Test {
   Outbox out_;
   Laggards laggards_;
   Links links_;
-  Turn turn_ = {Now{}, kSelf, layouts_, up_, out_, laggards_, links_};
+  Conditions conditions_;
+  Turn turn_ = {Now{}, kSelf, layouts_, up_, out_, laggards_, links_, conditions_};
 };
 
 TEST_F(ReplicaStateTest, ACompleteStoreServesOnlyItsNormalRanges) {

@@ -1,0 +1,77 @@
+// Who coordinates while disks are full or links are slow.
+#include <gtest/gtest.h>
+
+#include "tests/sim/aftermath/aftermath.h"
+#include "tests/sim/hangs/hang_scene.h"
+
+namespace gyre::sim {
+namespace {
+
+struct ImpairedScene : HangScene {
+  explicit ImpairedScene(ConflictRule rule) : HangScene(2, rule) {
+    cluster.on_frame = [this](size_t, size_t, const std::vector<Message>& batch) {
+      for (const Message& message : batch)
+        forwards += std::holds_alternative<peer::Forward>(message.body) ? 1 : 0;
+      return true;
+    };
+  }
+  absl::Status PutAt(size_t node, const std::string& value) {
+    return cluster.Ask(node, PutCall{.keyspace = kKeyspace, .key = kKey, .value = value}).status;
+  }
+
+  int forwards = 0;
+};
+
+TEST(ImpairedCoordinator, ALoneWriterGetsNoSiblingWhenItsNodeFillsUpAndRecovers) {
+  ImpairedScene scene(ConflictRule::kSiblings);
+  ASSERT_EQ(scene.PutAt(0, "milk"), absl::OkStatus());
+  scene.cluster.node(0).FillDisk(StoreHealth::Takes::kDeletes);
+  scene.cluster.Run(Seconds(30));
+  ASSERT_EQ(scene.PutAt(0, "tea"), absl::OkStatus());
+  EXPECT_EQ(scene.forwards, 1);
+  scene.cluster.node(0).SetDiskFull(false);
+  scene.cluster.Run(Millis(1));
+  ASSERT_EQ(scene.PutAt(0, "juice"), absl::OkStatus());
+  EXPECT_EQ(scene.forwards, 1);
+  const GetResult got = GetFromAll(scene.cluster, scene.kKeyspace, scene.kKey);
+  ASSERT_EQ(got.values.size(), 1);
+  EXPECT_EQ(got.values[0].value, "juice");
+}
+
+TEST(ImpairedCoordinator, WithoutAQuorumOfWorkingDisksAFullNodeRefusesAtOnce) {
+  ImpairedScene scene(ConflictRule::kSiblings);
+  for (const size_t full : {0u, 1u}) scene.cluster.node(full).FillDisk(StoreHealth::Takes::kDeletes);
+  scene.cluster.Run(Millis(10));
+  EXPECT_EQ(scene.PutAt(0, "milk").code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(scene.forwards, 0);
+}
+
+TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
+  ImpairedScene scene(ConflictRule::kLinearizable);
+  const size_t slow = scene.first;
+  scene.cluster.delays = [=](size_t from, size_t to) {
+    return from == slow || to == slow ? Millis(100) : Micros{};
+  };
+  scene.cluster.Run(Seconds(2));
+  const auto decided_by_first = [&] {
+    const uint64_t before = scene.cluster.core(slow).consensus().decided;
+    for (size_t node = 0; node < 3; ++node) EXPECT_EQ(scene.PutAt(node, "milk"), absl::OkStatus());
+    return scene.cluster.core(slow).consensus().decided - before;
+  };
+  EXPECT_EQ(decided_by_first(), 0);
+  EXPECT_EQ(scene.forwards, 2);
+  scene.cluster.delays = nullptr;
+  scene.cluster.Run(Seconds(6));
+  EXPECT_EQ(decided_by_first(), 3);
+}
+
+TEST(ImpairedCoordinator, IfAllNodesAreDistantTheFirstReplicaStays) {
+  ImpairedScene scene(ConflictRule::kLinearizable);
+  scene.cluster.delays = [](size_t from, size_t to) { return from == to ? Micros{} : Millis(100); };
+  scene.cluster.Run(Seconds(5));
+  EXPECT_EQ(scene.PutAt(scene.first, "milk"), absl::OkStatus());
+  EXPECT_EQ(scene.forwards, 0);
+}
+
+}  // namespace
+}  // namespace gyre::sim

@@ -1,0 +1,22 @@
+// The cluster of a seed.
+#include "tests/sim/impaired/impaired.h"
+
+namespace gyre::sim {
+
+Report PlayImpaired(const Options& options) {
+  constexpr int kSizes[] = {3, 5, 3, 4, 7};
+  std::vector<FirstMember> members(
+      static_cast<size_t>(options.nodes >= 3 ? options.nodes : kSizes[options.seed % std::size(kSizes)]));
+  for (size_t i = 0; i < members.size(); ++i) members[i].id = NodeId{i + 1};
+  Layout layout = FirstLayout(std::move(members));
+  layout = *WithKeyspace(layout, {.name = "lww", .n = 3, .conflict = ConflictRule::kLastWriteWins});
+  layout = *WithKeyspace(layout, {.name = "locks", .n = 3, .conflict = ConflictRule::kLinearizable});
+
+  CalmCluster cluster(layout, options.seed, options.trace);
+  World& world = cluster.world();
+  cluster.Run(world.random().Between(Seconds(3), Seconds(15)));
+  (options.seed % 4 == 0 ? PlayExpiryBesideFullDisk : PlayCallsBesideImpairedNode)(cluster);
+  return {world.violations(), world.counts(), world.now(), {}, world.digest(), world.verdicts()};
+}
+
+}  // namespace gyre::sim
