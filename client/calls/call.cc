@@ -101,7 +101,8 @@ void Call::JudgeNodes(bool served) {
   const TimePoint now = connection_->Now();
   if (!served) return faults_.Failed(AccessOf(request_), now, outliers);
   // Only the preferred node gets trials. Another one proves itself by serving a retry.
-  if (!std::holds_alternative<DeleteRequest>(request_)) outliers.Readmit(peer_, AccessOf(request_), now);
+  if (!std::holds_alternative<DeleteRequest>(request_) && !history().was_slow)
+    outliers.Readmit(peer_, AccessOf(request_), now);
   faults_.Served(peer_, AccessOf(request_), now, outliers);
 }
 

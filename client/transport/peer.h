@@ -145,7 +145,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   std::shared_ptr<const KeyspaceKinds> keyspaces_;
   Outstanding outstanding_;
   SendQueue queue_{outstanding_};
-  FailoverPolicy policy_{outstanding_, *environment_.statistics};
+  FailoverPolicy policy_{id_, outstanding_, *environment_.statistics};
   TimePoint held_until_{};  // the queue waits for more calls
   TimePoint tick_at_ = TimePoint::max();
   TimePoint check_queued_at_ = TimePoint::max();

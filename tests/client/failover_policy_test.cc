@@ -90,7 +90,7 @@ class FailoverPolicyTest : public testing::Test {
   size_t early = 0;
   Outstanding calls{std::make_shared<std::atomic<size_t>>(0)};
   ClientStatistics statistics;
-  FailoverPolicy policy{calls, statistics};
+  FailoverPolicy policy{0, calls, statistics};
 };
 
 // Two sixteenths of the timeout, the transfer rounded up, and twice the other node's answer.
@@ -133,6 +133,23 @@ TEST_F(FailoverPolicyTest, ATrialLeavesAfterAThirdOfItsTimeoutAndNeedsNoBudget) 
   Run(480ms);
   EXPECT_EQ(trial->left_at_ms, 160);
   EXPECT_EQ(other->left_at_ms, 480);
+}
+
+TEST_F(FailoverPolicyTest, SlowGetsEjectTheNodeButSlowScansAndLargePutsDoNot) {
+  statistics.outliers.SetMembers(3);
+  const auto answer_slowly = [&](const Request& request, size_t bytes) {
+    for (int i = 0; i < 7; ++i) {
+      const CallPtr call = Send(request, 10s, bytes);
+      now += 200ms;
+      Answer(call);
+    }
+  };
+  answer_slowly(ScanRequest{}, 1);
+  answer_slowly(PutRequest{}, 200'000);
+  EXPECT_FALSE(statistics.outliers.any_ejected());
+  answer_slowly(GetRequest{}, 1);
+  EXPECT_TRUE(statistics.outliers.IsEjected(0, Access::kRead, now));
+  EXPECT_FALSE(statistics.outliers.IsEjected(0, Access::kWrite, now));
 }
 
 TEST_F(FailoverPolicyTest, ASuccessOfTheSameKindExcusesATimeout) {

@@ -37,6 +37,19 @@ class ObservedLatency {
   std::atomic<Duration> value_{};
 };
 
+// The measure by which slow_answers.h judges all nodes, for one Access.
+struct UsualLatency {
+  static constexpr TimePoint::duration kToBeLearned = TimePoint::duration::max();
+
+  bool IsSlow(TimePoint::duration latency) const {
+    return latency > std::chrono::milliseconds(50) && latency / 10 > value.load(std::memory_order_relaxed);
+  }
+
+  std::atomic<TimePoint::duration> value{};
+  std::atomic<TimePoint> last_fast_at{};
+  std::atomic<PeerId> last_slow_node{};
+};
+
 // A token bucket for early failovers, and for retries after a final error. Only answers refill it, so an
 // overloaded cluster earns few.
 class FailoverBudget {
@@ -65,6 +78,8 @@ class FailoverBudget {
 struct ClientStatistics {
   ObservedLatency read_latency;
   ObservedLatency write_latency;
+  UsualLatency usual_read;
+  UsualLatency usual_write;
   FailoverBudget budget;
   OutlierDetector outliers;
 };

@@ -109,7 +109,7 @@ void FailoverPolicy::Answered(const Outstanding::Entry& call, bool succeeded, Ti
   ++batch_.answers;
   const bool is_write = IsWriteRequest(call.exchange->request());
   if (succeeded) {
-    (is_write ? write_succeeded_at_ : read_succeeded_at_) = now;
+    NoteSuccess(call, is_write, now);
   } else {
     call.history->is_excused = HasServedSince(call);
   }
@@ -117,6 +117,16 @@ void FailoverPolicy::Answered(const Outstanding::Entry& call, bool succeeded, Ti
   if (!is_write && call.history->failed_over_early) statistics_.read_latency.RaiseTo(now - call.sent_at);
   Duration& slowest = is_write ? batch_.slowest_write : batch_.slowest_read;
   slowest = std::max(slowest, now - call.sent_at);
+}
+
+void FailoverPolicy::NoteSuccess(const Outstanding::Entry& call, bool is_write, TimePoint now) {
+  (is_write ? write_succeeded_at_ : read_succeeded_at_) = now;
+  // A scan may be slow on a healthy node.
+  if (!is_write && !std::holds_alternative<GetRequest>(call.exchange->request())) return;
+  const Duration latency = std::max(now - call.sent_at - TransferTimeOf(call.bytes), Duration{});
+  (is_write ? slow_writes_ : slow_reads_).Answered(latency);
+  call.history->was_slow =
+      call.history->is_trial && (is_write ? statistics_.usual_write : statistics_.usual_read).IsSlow(latency);
 }
 
 bool FailoverPolicy::HasServedSince(const Outstanding::Entry& call) const {
@@ -133,6 +143,8 @@ void FailoverPolicy::NoteUnanswered(const Outstanding::Entry& call, TimePoint no
 void FailoverPolicy::BatchAnswered(TimePoint now) {
   if (batch_.slowest_read > Duration{}) statistics_.read_latency.Add(batch_.slowest_read);
   if (batch_.slowest_write > Duration{}) statistics_.write_latency.Add(batch_.slowest_write);
+  slow_reads_.BatchAnswered(now);
+  slow_writes_.BatchAnswered(now);
   statistics_.budget.Earn(batch_.answers);
   batch_ = {};
   least_patience_ = last_patience_;

@@ -13,6 +13,7 @@
 #include "client/transport/failover/hang_detector.h"
 #include "client/transport/failover/outstanding.h"
 #include "client/transport/failover/patience.h"
+#include "client/transport/failover/slow_answers.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -26,8 +27,12 @@ class FailoverPolicy {
  public:
   using Duration = TimePoint::duration;
 
-  // Both arguments must outlive it. Every entry of `calls` must have a history.
-  FailoverPolicy(Outstanding& calls, ClientStatistics& statistics) : calls_(calls), statistics_(statistics) {}
+  // The references must outlive it. Every entry of `calls` must have a history.
+  FailoverPolicy(PeerId node, Outstanding& calls, ClientStatistics& statistics)
+      : calls_(calls),
+        statistics_(statistics),
+        slow_reads_(node, Access::kRead, statistics.usual_read, statistics.outliers),
+        slow_writes_(node, Access::kWrite, statistics.usual_write, statistics.outliers) {}
 
   // A call has been added whose attempt ends at `deadline`.
   void Queued(TimePoint deadline) { expire_at_ = std::min(expire_at_, deadline); }
@@ -63,6 +68,7 @@ class FailoverPolicy {
   void SetTimeouts(Outstanding::Entry& call, TimePoint now) const;
   TimePoint EarlyFailoverAt(const Outstanding::Entry& call) const;
   bool FailsOverEarly(Outstanding::Entry& call, TimePoint now);
+  void NoteSuccess(const Outstanding::Entry& call, bool is_write, TimePoint now);
   bool HasServedSince(const Outstanding::Entry& call) const;
   void NoteUnanswered(const Outstanding::Entry& call, TimePoint now) const;
 
@@ -70,6 +76,8 @@ class FailoverPolicy {
   ClientStatistics& statistics_;
   HangDetector detector_;
   Patience patience_;
+  SlowAnswers slow_reads_;
+  SlowAnswers slow_writes_;
   TimePoint expire_at_ = TimePoint::max();  // No call leaves before.
   TimePoint read_succeeded_at_;
   TimePoint write_succeeded_at_;

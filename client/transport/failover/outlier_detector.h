@@ -7,7 +7,8 @@
 //      nodes first. Reads and writes are judged separately, because a full node still serves reads.
 //   2. After a second, one call that is safe to repeat goes to A as a *trial*. It keeps most of its timeout
 //      for another node (failover_policy.h), so the call can still succeed if the trial fails.
-//   3. If the trial succeeds, A is *readmitted*. Otherwise the next one follows after twice the interval.
+//   3. If the trial succeeds and is not slow, A is *readmitted*. Otherwise the next one follows after twice
+//   the interval.
 //
 // Source: Envoy's outlier detection. Envoy waits for several errors, which would take too long at one call a
 // second. Here one is enough, because a wrong ejection only changes the order of the nodes for a second.
