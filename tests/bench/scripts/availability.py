@@ -159,14 +159,16 @@ def pauses(process):
 
 def hit_each_node(fault, options):
     name, rounds = fault.__name__, {}
-    with started(options) as cluster:
-        for index in options.nodes:
-            during = with_margins(lambda _: fault(cluster.nodes[index - 1].process))
-            rounds[index] = measure(options, f"{name}-{index}", options.keyspaces, addresses(cluster), during)
-            wait_healthy(cluster)
+    with started(options, Cluster(options.cluster_size, SETTINGS)) as cluster:
+        for repeat in range(options.repeat):
+            for index in options.nodes or range(1, options.cluster_size + 1):
+                during = with_margins(lambda _: fault(cluster.nodes[index - 1].process))
+                label = f"{name}-{index}" + (f".{repeat + 1}" if repeat else "")
+                rounds[index, repeat] = measure(options, label, options.keyspaces, addresses(cluster), during)
+                wait_healthy(cluster)
     for keyspace in options.keyspaces:
-        worst = max(rounds, key=lambda index: (bad_share(rounds[index][keyspace]), rounds[index][keyspace]["p999_ms"]))
-        report(name, {keyspace: rounds[worst][keyspace]}, worst)
+        worst = max(rounds, key=lambda each: (bad_share(rounds[each][keyspace]), rounds[each][keyspace]["p999_ms"]))
+        report(name, {keyspace: rounds[worst][keyspace]}, worst[0])
 
 
 def etcd_leader(etcd):
@@ -359,7 +361,11 @@ def parse_options():
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", default=list(DEFAULT_SCENARIOS))
     parser.add_argument("--systems", nargs="+", choices=[*systems, "gyre"], default=systems, metavar="SYSTEM",
                         help=f"any of {', '.join(systems)}; gyre means the first three (default: all)")
-    parser.add_argument("--nodes", nargs="+", type=int, choices=[1, 2, 3], default=[1, 2, 3], help="the nodes to hit in turn")
+    parser.add_argument("--nodes", nargs="+", type=int, help="the nodes to hit in turn (default: all)")
+    parser.add_argument("--cluster-size", type=int, choices=range(3, 10), default=3, metavar="3..9",
+                        help="for kill, hang and pauses (default: %(default)s)")
+    parser.add_argument("--repeat", type=int, choices=range(1, 101), default=1, metavar="1..100",
+                        help="how often those three hit each node (default: %(default)s)")
     parser.add_argument("--csv", type=pathlib.Path, metavar="FOLDER", help="write each call's start, kind, latency and error there")
     parser.add_argument("--rows", type=int, default=1_000_000, help="for refill and rebalance (default: %(default)s)")
     parser.add_argument("--rate", type=int, help="calls a second (default: 500, and for a sick node also 20)")
@@ -375,6 +381,8 @@ def parse_options():
         parser.error(f"there is no scenario {min(unknown)}; choose from {', '.join(names)}")
     options.sick = [name for name in sick_nodes.FAULTS if {name, "sick"} & set(options.scenarios)]
     options.scenarios = [name for name in options.scenarios if name in SCENARIOS]
+    if not all(1 <= index <= options.cluster_size for index in options.nodes or []):
+        parser.error(f"--nodes needs numbers from 1 to {options.cluster_size}")
     if options.rate is not None and options.rate < 1:
         parser.error("--rate needs a positive number")
     if options.rates and (len(options.rates) != len(options.keyspaces) or min(options.rates) < 1):
