@@ -32,7 +32,10 @@ void SilentPeers::NoteLateReply(const Turn& turn, NodeId node, Micros patience, 
   Peer& peer = peers_[node];
   const Micros now = turn.now.steady;
   if (peer.unanswered_since) {
-    const Micros round_trip = RoundTrip(turn, node, peer);
+    // A node that is starved of processor time also has long round trips, but must not get more patience.
+    Micros round_trip = RoundTrip(turn, node, peer);
+    if (!turn.IsFar(node))
+      round_trip = std::min(round_trip, turn.conditions.UsualRoundTripMax(turn.self).value_or(round_trip));
     const Micros allowance = round_trip + round_trip + TimeAtRate(bytes, kSlowBytesPerSecond);
     // The allowance is rounded to whole checks, so that a tiny one does not cost a further check.
     peer.silent |= now - *peer.unanswered_since >= std::max(patience, allowance + Micros{patience.value / 2});

@@ -60,11 +60,12 @@ void AddRefusingDisks(const Turn& turn, std::span<const NodeId> members, std::ve
   for (const NodeId node : members) {
     const Conditions::Disk disk = turn.conditions.DiskOf(node);
     if (disk == Conditions::Disk::kWorking) continue;
-    blockers.push_back({node,
-                        disk == Conditions::Disk::kStalled
-                            ? "its disk does not respond"
-                            : "its disk is full or failing, so it cannot store the writes that it has missed",
-                        GcBlocker::Kind::kDiskRefuses});
+    blockers.push_back(
+        {node,
+         disk == Conditions::Disk::kStalled
+             ? "its disk does not respond"
+             : "its disk is full, overloaded or failing, so it cannot store the writes that it has missed",
+         GcBlocker::Kind::kDiskRefuses});
   }
 }
 

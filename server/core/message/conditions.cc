@@ -35,6 +35,11 @@ bool Conditions::AnyRefusesPuts() const {
          std::ranges::any_of(by_node_, [](const auto& each) { return RefusesPuts(each.second.disk); });
 }
 
+std::optional<Micros> Conditions::UsualRoundTripMax(NodeId self) const {
+  const Micros own = Of(self).round_trip;
+  return own == Micros{} ? std::nullopt : std::optional(Micros{own.value * kSlowFactor});
+}
+
 bool Conditions::IsSlowAmong(const Layouts& layouts, NodeId node, std::span<const NodeId> replicas) const {
   const Micros round_trip = Of(node).round_trip;
   return round_trip >= kSlowFrom && std::ranges::any_of(replicas, [&](NodeId other) {

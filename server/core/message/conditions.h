@@ -9,6 +9,7 @@
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
+#include <optional>
 #include <span>
 
 #include "server/core/message/message.h"
@@ -35,6 +36,9 @@ class Conditions {
   bool CanStore(NodeId node, bool is_delete) const {
     return DiskOf(node) <= (is_delete ? Disk::kRefusesPuts : Disk::kWorking);
   }
+  // The longest round trip from `self` to a member of its region that distance can explain, or nullopt if
+  // that is unknown.
+  std::optional<Micros> UsualRoundTripMax(NodeId self) const;
   // Whether the round trip of `node` is many times that of another of `replicas` in the same region. So if
   // all are distant, none is slow, and a keyspace's home region keeps its role.
   bool IsSlowAmong(const Layouts& layouts, NodeId node, std::span<const NodeId> replicas) const;
