@@ -19,13 +19,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-std::string NewWriteId(Connection& connection) {
-  const uint64_t words[2] = {connection.Random(), connection.Random()};
-  std::string id(sizeof(words), '\0');
-  std::memcpy(id.data(), words, sizeof(words));
-  return id;
-}
-
 absl::Status WrongFirstSentAt(uint64_t now_ms) {
   return absl::UnknownError(
       "outcome unknown: the first_sent_at_ms of this put is too old or too new, so the nodes cannot tell "
@@ -49,6 +42,13 @@ void IfWrite(auto& request, auto visit) {
 }
 
 }  // namespace
+
+std::string NewWriteId(Connection& connection) {
+  const uint64_t words[2] = {connection.Random(), connection.Random()};
+  std::string id(sizeof(words), '\0');
+  std::memcpy(id.data(), words, sizeof(words));
+  return id;
+}
 
 Call::Call(std::shared_ptr<Connection> connection, Request request, Settings settings)
     : connection_(std::move(connection)),

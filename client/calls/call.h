@@ -16,6 +16,9 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
+// 16 random bytes.
+std::string NewWriteId(Connection& connection);
+
 // The payload of a status that names the nodes which were asked, joined by commas.
 inline constexpr char kAskedPayload[] = "gyre/asked";
 inline constexpr char kVersionPayload[] = "gyre/version";  // decimal

@@ -148,6 +148,7 @@ absl::Status LockHolding::Release(bool waits) {
 void LockHolding::Extend(TimePoint begun, uint64_t version) {
   version_ = version;
   safe_until_ = begun + safe_time_;
+  last_write_took_ = connection_->Now() - begun;
 }
 
 void LockHolding::Plan(TimePoint begun) {
@@ -162,19 +163,39 @@ void LockHolding::At(TimePoint time, void (LockHolding::*step)()) {
   });
 }
 
+// A node that has lost its peers still answers pings, so a call stays with it for a second. A short lock
+// cannot wait that long. Its renewal therefore gets a short timeout first, and is then retried under the same
+// write id. By then the client avoids that node.
 void LockHolding::Renew() {
-  uint64_t version = 0;
+  constexpr milliseconds kPatienceMin{100};
+  const TimePoint begun = connection_->Now();
+  PutOptions renewal;
+  TimePoint::duration patience;
   {
     const std::lock_guard lock(mutex_);
     if (!IsHeld()) return;
-    version = version_;
+    renewal = OfWrite(version_);
+    patience = std::max<TimePoint::duration>(
+        {(safe_until_ - notice_ - begun) / 3, 4 * last_write_took_, kPatienceMin});
   }
   // The timeout decides how soon a call leaves a hung node, and a later answer would be of no use anyway.
-  PutOptions renewal = OfWrite(version);
   renewal.timeout = std::min(kLockCallTimeout, safe_time_);
-  client_.AsyncPut(key_, value_, renewal,
-                   [self = shared_from_this(), begun = connection_->Now()](
-                       const absl::StatusOr<PutResult>& put) { self->Renewed(begun, put); });
+  const auto done = [self = shared_from_this(), begun](const absl::StatusOr<PutResult>& put) {
+    self->Renewed(begun, put);
+  };
+  if (patience >= kLockCallTimeout / 3) return client_.AsyncPut(key_, value_, renewal, done);
+
+  renewal.write_id = NewWriteId(*connection_);
+  PutOptions retry = renewal;
+  retry.may_have_been_sent = true;
+  retry.first_sent_at_ms = connection_->Stamp();
+  renewal.timeout = std::chrono::ceil<milliseconds>(patience);
+  client_.AsyncPut(
+      key_, value_, renewal, [self = shared_from_this(), retry, done](const absl::StatusOr<PutResult>& put) {
+        const bool may_succeed = OutcomeUnknown(put.status()) || absl::IsUnavailable(put.status());
+        if (!may_succeed || !self->held()) return done(put);
+        self->client_.AsyncPut(self->key_, self->value_, retry, done);
+      });
 }
 
 void LockHolding::Renewed(TimePoint begun, const absl::StatusOr<PutResult>& put) {

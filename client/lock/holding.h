@@ -80,6 +80,7 @@ class LockHolding : public std::enable_shared_from_this<LockHolding> {
   mutable std::mutex mutex_;  // guards what follows
   uint64_t version_ = 0;      // the last one that the key is known to have had with our value
   TimePoint safe_until_;
+  TimePoint::duration last_write_took_{};
   absl::Status last_failure_;  // of a renewal
   absl::Status ended_;         // why it is no longer held
   bool released_ = false;
