@@ -12,6 +12,7 @@
 #include "server/console/console.h"
 #include "server/core/layout/active_members.h"
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/rebuild.h"
 #include "server/core/node_config.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/last_backup.h"
@@ -70,6 +71,16 @@ void LogDisk(const absl::Status& health) {
       std::string(health.message()));
 }
 
+// For a node that refills. A store that was lost knows no keyspaces, so this waits for the first layout.
+void WarnOfOnlyReplica(const Layouts& layouts, NodeId self) {
+  const std::string alone = layouts.HasMember(self) ? NoOtherReplica(layouts, self) : "";
+  if (alone.empty()) return;
+  spdlog::error(
+      "this node refills its store, but {}. In keyspaces with N = 1, the keys that this store has lost now "
+      "read as absent: bring them back from a backup, with gyre cluster restore",
+      alone);
+}
+
 // What is shown while no node serves.
 HttpServer::Hooks NotReady(std::string why) {
   return {.console = nullptr, .metrics = nullptr, .ready = [why = std::move(why)] {
@@ -90,6 +101,7 @@ class RunningNode : public Gyred {
         recorder_(lasting.recorder),
         last_reload_failed_(lasting.last_reload_failed),
         has_left_(lasting.has_left),
+        is_excluded_(lasting.is_excluded),
         certificate_(std::move(certificate)),
 
         engine_(std::move(opened_.engine)),
@@ -144,6 +156,7 @@ class RunningNode : public Gyred {
   Recorder& recorder_;
   const std::atomic<bool>& last_reload_failed_;
   std::atomic<bool>& has_left_;
+  std::atomic<bool>& is_excluded_;
   OccupiedSpace occupied_{identity_.data_dir()};
   MachineClock clock_;
   LaneInbox inbox_;
@@ -199,6 +212,7 @@ class RunningNode : public Gyred {
   std::optional<ShareTimer> share_timer_;  // once there has been a limit
   absl::Mutex probes_mutex_;
   IsolationWatch isolation_ ABSL_GUARDED_BY(probes_mutex_);
+  bool has_joined_ = false;  // Only the control thread uses it.
   bool drained_ = false;
   mutable absl::Mutex end_mutex_;
   absl::Status end_ ABSL_GUARDED_BY(end_mutex_);
@@ -215,6 +229,7 @@ NodeFactsValue RunningNode::Facts() {
                                      scrubber_.completed_ms());
   facts.rebuilds_next = store_watch_.rebuilds_next();
   facts.last_backup_ms = last_backup_.made_at_ms();
+  facts.certificate_expires_s = certificate_ ? certificate_->current()->facts.expires_s : 0;
   facts.cut_from = links_.CutFrom(layouts);
   for (std::vector<NodeId>* const nodes : {&facts.cut_from, &facts.awaited_rebuilds})
     nodes->resize(std::min(nodes->size(), NodeFactsValue::kNodesMax));
@@ -274,6 +289,7 @@ void RunningNode::Joined(const Layouts& layouts) {
       !status.ok()) {
     spdlog::error("{}", std::string(status.message()));
   }
+  if (!std::exchange(has_joined_, true) && opened_.filling) WarnOfOnlyReplica(layouts, identity_.node());
   chores_.EraseDropped(layouts);
   chores_.CountPartitions(layouts.view);
   inbox_.Push(NewLayouts{layouts});
@@ -284,6 +300,7 @@ void RunningNode::Removed(const std::string& why) {
   absl::MutexLock lock(&end_mutex_);
   if (end_.ok()) spdlog::error("{}", why);
   end_ = absl::FailedPreconditionError(why);
+  is_excluded_ = true;
 }
 
 absl::Status RunningNode::Serve() {
@@ -295,8 +312,12 @@ absl::Status RunningNode::Serve() {
       config_, identity_, *engine_,
       {.wall_ms = clock_.Read().wall_ms, .outlived = damage_.outlived(), .filling = opened_.filling});
   if (!membership.ok()) return membership.status();
+  if ((*membership)->lost_side().must_stop()) {
+    is_excluded_ = true;
+    return absl::FailedPreconditionError((*membership)->lost_side().why_stopped());
+  }
   if (const std::string removed = (*membership)->removed(); !removed.empty()) {
-    has_left_ = true;
+    has_left_ = is_excluded_ = true;
     return absl::FailedPreconditionError(removed + " (" + identity_.data_dir() + ")");
   }
   node.first_op = FirstOpOf((*membership)->known().at(node.self).generation);

@@ -23,6 +23,7 @@ struct Lasting {
   Recorder recorder;
   std::atomic<bool> last_reload_failed = false;
   std::atomic<bool> has_left = false;  // The node was given up, or was removed and has handed over its data.
+  std::atomic<bool> is_excluded = false;  // It ends because it has left, or because others have taken over.
   // Made by the first start. Rebuilding a store may take long, and who probes this process must not take it
   // for dead meanwhile.
   std::unique_ptr<HttpServer> http;

@@ -47,6 +47,9 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
                           .scrubbed_ms = scrubbed_ms};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
+  facts.refused_records = lane.steps.too_old;
+  if (disk.size_bytes() != 0) facts.disk_free_bytes = disk.free_bytes();
+  facts.disk_reserve_bytes = disk.budget().puts;
   facts.awaited_rebuilds = lane.awaited_rebuilds;
   if (layouts.view == nullptr) return facts;
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {

@@ -51,8 +51,6 @@ absl::StatusOr<std::unique_ptr<Membership>> LoadMembership(const Config& setting
   auto membership = std::make_unique<Membership>(config, *persisted, &status);
   if (!status.ok()) return status;
   for (const auto& [id, info] : membership->known()) NameNodeInLog(id, info.name);
-  if (membership->lost_side().must_stop())
-    return absl::FailedPreconditionError(membership->lost_side().why_stopped());
   // An earlier process started by a clock that was ahead of this one. Leave room for its operations.
   if (const uint64_t raised = membership->known().at(config.self.id).generation; raised > start.wall_ms) {
     config.self.generation = std::max(raised, raised + kGenerationsOfAProcess);  // the sum may wrap

@@ -18,9 +18,8 @@ struct NodeStart {
   bool filling = false;   // As NodeStore::filling.
 };
 
-// FAILED_PRECONDITION if the store and the identity are of different clusters, or if the cluster was taken
-// over without this node. Other errors are those of reading the store. The result refers to none of the
-// arguments.
+// FAILED_PRECONDITION if the store and the identity are of different clusters. Other errors are those of
+// reading the store. The result refers to none of the arguments.
 absl::StatusOr<std::unique_ptr<Membership>> LoadMembership(const Config& settings, const Identity& identity,
                                                            Engine& engine, const NodeStart& start);
 

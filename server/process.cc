@@ -106,8 +106,9 @@ absl::Status ResetAfterRemoval(const Config& config, bool told_to_end) {
   return absl::FailedPreconditionError("this node has left its cluster; the next start makes a new node");
 }
 
+// Sets `is_final` if the result is an error that every later start would meet, too.
 absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::string>& arguments,
-                              const std::vector<std::string>& environment) {
+                              const std::vector<std::string>& environment, bool& is_final) {
   // Blocked before any thread starts, so that only the loop below sees them.
   sigset_t signals;
   sigemptyset(&signals);
@@ -128,9 +129,10 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
   }
   Lasting lasting = {.watchdog = {config.limits.thread_stall, go_on}};
   const auto resets = [&] { return config.node.reset_after_removal && lasting.has_left; };
-  // The exit code is 1 for every failure, so scripts recognise a removed node by this field.
+  // By default the exit code is 1 for every failure, so scripts recognise a removed node by this field.
   const auto ended = [&](absl::Status end) {
     if (!end.ok() && lasting.has_left) LogError("this node has left its cluster", {{"event", "left"}});
+    is_final = !end.ok() && lasting.is_excluded;
     return end;
   };
   for (;;) {
@@ -217,9 +219,11 @@ int RunProcess(int argc, char** argv) {
 
   spdlog::info("gyred {} is starting as process {}, with the data directory {}", kGyredVersion, getpid(),
                invocation->config.node.data_dir);
-  const absl::Status end = ServeUntilTheEnd(*invocation, arguments, environment);
+  bool is_final = false;
+  const absl::Status end = ServeUntilTheEnd(*invocation, arguments, environment, is_final);
   if (end.ok()) spdlog::info("gyred has stopped as requested");
-  return ExitCode(end);
+  const int code = ExitCode(end);
+  return is_final ? invocation->config.node.final_exit_code : code;
 }
 
 }  // namespace gyre

@@ -77,8 +77,19 @@ void CheckSymptoms(Checkup& checkup) {
   }
 }
 
+// In seconds since 1970, or 0. A node with an expired certificate cannot be asked, so its gossip counts then.
+int64_t CertificateExpiryOf(const Checkup& checkup, const v1::Node& node) {
+  const auto asked_s = static_cast<int64_t>(checkup.Metric(node, "gyre_certificate_expiry_seconds"));
+  if (asked_s != 0 || node.given_up()) return asked_s;
+  const int64_t told_s = std::clamp<int64_t>(node.facts().certificate_expires_s(), 0, INT64_MAX / 2000);
+  return told_s * 1000 <= checkup.now_ms ? told_s : 0;
+}
+
 void CheckSilence(Checkup& checkup) {
   const Nodes nodes = checkup.Where([&](const v1::Node& node) {
+    if (const int64_t expiry_s = CertificateExpiryOf(checkup, node);
+        expiry_s != 0 && expiry_s * 1000 <= checkup.now_ms)
+      return false;
     return node.member() && IsUp(node) && (node.address().empty() || !checkup.ReportOf(node).error.empty());
   });
   // A forwarded port leads to one node, under another address than its own. That is no fault of the cluster.
@@ -177,9 +188,7 @@ void CheckCertificates(Checkup& checkup) {
   const auto ms_until = [&](int64_t expiry_s) {
     return expiry_s > 0 ? expiry_s * 1000 - checkup.now_ms : INT64_MAX;
   };
-  const auto left_ms = [&](const v1::Node* node) {
-    return ms_until(static_cast<int64_t>(checkup.Metric(*node, "gyre_certificate_expiry_seconds")));
-  };
+  const auto left_ms = [&](const v1::Node* node) { return ms_until(CertificateExpiryOf(checkup, *node)); };
   const auto expires = [](int64_t ms) {
     return ms < 0 ? " has expired" : " expires in " + RoundedDuration(ms);
   };

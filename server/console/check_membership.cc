@@ -50,6 +50,10 @@ void CheckRebalance(Checkup& checkup) {
   if (!checkup.rebalancing()) return;
   const Progress progress = ProgressOf(checkup);
   const std::string done = RoundedPercent(progress.done);
+  const Nodes full = checkup.Where([&](const v1::Node& node) {
+    return RefusesWrites(node) && checkup.Metric(node, "gyre_disk_is_low") > 0 &&
+           checkup.AwaitsMovedRows(node);
+  });
   Finding finding = {.kind = "rebalance",
                      .cause = Sentence(checkup.survey.status.rebalance_waits_for()),
                      .impact = "The old copies stay until the new ones are complete.",
@@ -63,6 +67,11 @@ void CheckRebalance(Checkup& checkup) {
   } else if (!checkup.With("rebalance_blocked").empty()) {
     finding.title = "A rebalance waits for a node that is down, at " + done;
     finding.steps = {{"Start that node again. To see what each node is doing:", {"gyre cluster moves"}}};
+  } else if (!full.empty()) {
+    finding.title = "A rebalance has run out of disk space at " + done;
+    finding.cause = Some(IdsOf(full)) + " must receive more data, but " +
+                    (full.size() == 1 ? "refuses" : "refuse") + " puts already.";
+    finding.steps = {{"Enlarge those disks, or revert to the old placement:", {"gyre cluster moves abort"}}};
   } else if (IsStalled(checkup, progress)) {
     finding.title = "A rebalance has stalled at " + done;
     finding.steps = {{"All members that stay must be up, and accept writes. See which it waits for:",
@@ -104,6 +113,12 @@ void CheckLeavers(Checkup& checkup) {
   constexpr char kOnlyThere[] =
       "Some hints, and writes with W = 1, may be stored only there. Tombstones are kept meanwhile.";
   checkup.Add("left", done, "has left the cluster", "have left the cluster", [&](const v1::Node&) {
+    if (std::ranges::any_of(done, [](const v1::Node* node) { return node->facts().refused_records() > 0; })) {
+      return describe(Severity::kWarning,
+                      "The members have refused some records as too old. Those were replaced or deleted "
+                      "meanwhile, or are lost.",
+                      {"You may stop the process. If keys are missing, restore them from a backup."});
+    }
     return describe(Severity::kNote, "All data was handed over.",
                     {"You may stop the process, and delete its data directory."});
   });

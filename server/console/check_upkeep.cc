@@ -11,8 +11,10 @@ namespace gyre::health {
 namespace {
 
 void CheckAntiEntropy(Checkup& checkup) {
-  const Nodes nodes =
-      checkup.Where([&](const v1::Node& node) { return checkup.LastingMs(node, "unequal") > kHourMs; });
+  // A replica that is down, refilling or full must differ, and has a finding of its own.
+  const Nodes nodes = checkup.Where([&](const v1::Node& node) {
+    return checkup.LastingMs(node, "unequal") > kHourMs && checkup.UndisturbedMs(node) > kHourMs;
+  });
   checkup.Add(
       "unequal", nodes, "differs from other replicas", "differ from other replicas",
       [&](const v1::Node&) -> Finding {
@@ -49,15 +51,17 @@ void CheckTombstones(Checkup& checkup) {
       checkup.rebalancing() ||
       !std::ranges::all_of(checkup.survey.status.leavers(), &v1::Leaver::handed_over) ||
       !checkup.Where([](const v1::Node& node) { return node.member() && !IsReadable(node); }).empty();
-  if (!unusual && stuck_ms < (explained ? kHourMs : 5 * kMinuteMs)) return;
+  // Once such a cause has ended, the cut needs time to catch up.
+  const int64_t unexplained_ms = explained ? 0 : std::min(stuck_ms, checkup.UndisturbedMs(checkup.asked()));
+  const Nodes refusing = DisksThatBlockCollection(checkup);
+  if (!unusual && (refusing.empty() ? unexplained_ms : stuck_ms) < 5 * kMinuteMs) return;
   std::vector<Step> steps;
-  if (const Nodes refusing = DisksThatBlockCollection(checkup); !refusing.empty())
-    steps.push_back(GiveSpaceTo(*refusing.front()));
+  if (!refusing.empty()) steps.push_back(GiveSpaceTo(*refusing.front()));
   steps.push_back({"All members must be up, agree on the time, deliver their hints and finish a repair:",
                    {"gyre cluster hints --wait", "gyre cluster repair --wait"}});
   checkup.findings.push_back(
       {.kind = "tombstones",
-       .severity = !explained && stuck_ms >= kHourMs ? Severity::kDegraded : Severity::kWarning,
+       .severity = unexplained_ms >= kHourMs ? Severity::kDegraded : Severity::kWarning,
        .title = "Tombstones are not being collected",
        .cause = cause,
        .impact = "Deleted keys stay deleted, but their disk space is not freed.",

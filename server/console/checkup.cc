@@ -64,6 +64,24 @@ std::optional<int64_t> Checkup::SinceMs(const Nodes& nodes, const std::string& c
   return since_ms;
 }
 
+bool Checkup::AwaitsMovedRows(const v1::Node& node) const {
+  const std::optional<v1::MovesReply>& reply = ReportOf(node).moves;
+  return rebalancing() && reply && !reply->going_back() &&
+         std::ranges::any_of(reply->moves(),
+                             [](const v1::Move& move) { return move.state() != v1::Move::DONE; });
+}
+
+int64_t Checkup::UndisturbedMs(const v1::Node& node) const {
+  if (ReportOf(node).stats.counters().contains("gyre_stable_cut_is_suspended"))
+    return LastingMs(node, "undisturbed").value_or(0);
+  int64_t least_ms = INT64_MAX;  // A node of 0.6 does not tell, so only outages are known.
+  for (const v1::Node& each : topology().nodes()) {
+    if (each.member() && !each.given_up())
+      least_ms = std::min(least_ms, IsUp(each) ? static_cast<int64_t>(each.state_ms()) : 0);
+  }
+  return least_ms;
+}
+
 std::string Checkup::KeysThatAre(double Quorums::*part) const {
   std::set<double> parts;
   for (const Quorums& each : quorums) {

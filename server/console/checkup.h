@@ -45,6 +45,11 @@ struct Checkup {
   std::optional<int64_t> LastingMs(const v1::Node& node, const std::string& condition) const;
   std::optional<int64_t> SinceMs(const Nodes& nodes, const std::string& condition) const;  // the earliest
 
+  // Whether a rebalance that can still be aborted has yet to bring rows to the node.
+  bool AwaitsMovedRows(const v1::Node& node) const;
+  // For how long all members have been up, complete and writable, with no rebalance, as `node` has seen it.
+  int64_t UndisturbedMs(const v1::Node& node) const;
+
   // "25% of the keys in keyspace default", or empty if `part` is 0 in all keyspaces.
   std::string KeysThatAre(double Quorums::*part) const;
   // "keyspaces a and b", or empty.

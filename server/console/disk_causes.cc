@@ -64,9 +64,16 @@ Step GiveSpaceTo(const v1::Node& node) {
 
 Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding finding) {
   const auto metric = [&](const char* name) { return checkup.Metric(node, name); };
-  if (metric("gyre_disk_is_low") == 0 ||
-      !checkup.ReportOf(node).stats.counters().contains("gyre_disk_reserve_bytes"))
+  if (!checkup.ReportOf(node).stats.counters().contains("gyre_disk_reserve_bytes")) return finding;
+  if (metric("gyre_disk_is_low") == 0) {  // A quota or a lack of inodes does not show as used space.
+    if (RefusesWrites(node)) {
+      finding.steps = {
+          {"Its file system has free space, so correct what the node reports. Writes then resume "
+           "automatically. To see the whole error:",
+           {LogCommand(node)}}};
+    }
     return finding;
+  }
   const double free = metric("gyre_disk_free_bytes");
   const double size = metric("gyre_disk_size_bytes");
   const double reserve = metric("gyre_disk_reserve_bytes");
@@ -80,6 +87,13 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
   finding.cause += "On " + node.id() + ", " + RoundedBytes(free) + " of " + RoundedBytes(size) + " are free" +
                    (free < reserve ? ", less than the reserve of " : ", and the reserve is ") +
                    RoundedBytes(reserve) + ".";
+
+  if (RefusesWrites(node) && checkup.AwaitsMovedRows(node)) {
+    finding.cause += " A rebalance is adding data.";
+    finding.steps.push_back(
+        {"Enlarge the disk, or revert to the old placement:", {"gyre cluster moves abort"}});
+    return finding;
+  }
 
   const double foreign = size - free - metric("gyre_disk_occupied_bytes");
   const bool mostly_foreign = foreign > (size - free) / 2;
@@ -101,12 +115,20 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
          {"gyre node compact --node " + node.id()}});
   }
 
+  // Deleting live keys would be the wrong remedy for space that is about to be freed.
+  const bool cleans_up = node.facts().dropping();
+  if (cleans_up) {
+    finding.cause += " It still holds rows that have moved to other nodes.";
+    finding.steps.push_back(
+        {"It removes them by itself once the rebalance has ended:", {"gyre cluster moves"}});
+  }
+
   const bool mostly_kept =
       AddBlockedCollection(checkup, node, finding) && node.facts().collectible() > node.facts().keys() / 2;
   const bool garbage_suffices = much_garbage && free + garbage > 2 * reserve;
   if (!mostly_foreign)
     finding.cause += finding.steps.empty() ? " The store holds live data." : " The rest is live data.";
-  if (!mostly_foreign && !mostly_kept && !garbage_suffices)
+  if (!mostly_foreign && !mostly_kept && !garbage_suffices && !cleans_up)
     AdviseDeleting(node, free >= metric("gyre_disk_delete_reserve_bytes"), finding);
   finding.steps.push_back(
       {"To get more space, remove other files, enlarge the disk, or add a node:", {OnHost(node, "df -h")}});

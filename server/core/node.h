@@ -70,6 +70,7 @@ class Node {
   const Exchange& exchange() const { return exchange_; }
   const Handoff& handoff() const { return handoff_; }
   const std::vector<GcBlocker>& gc_blockers() const { return heartbeats_.blockers(); }
+  bool cut_is_suspended() const { return heartbeats_.cut_is_suspended(); }
   const Rebalance& rebalance() const { return rebalance_; }
   const Refill& refill() const { return refill_; }
   const Streams& moved() const { return moved_; }

@@ -141,8 +141,9 @@ absl::Status Unreadable(const std::string& path, const absl::Status& why) {
   return absl::DataLossError(
       "the store in " + path +
       " is so damaged that this node cannot start with it: " + std::string(why.message()) +
-      "; move that directory away and start again: the node then refills from the other replicas. If it is "
-      "the only node, move its whole data directory away instead, start it, and restore a backup");
+      "; move that directory away and start again: the node then refills from the other replicas. Its keys "
+      "in keyspaces with N = 1 have no other replica, so restore those from a backup. If it is the only "
+      "node, move its whole data directory away instead, start it, and restore a backup");
 }
 
 // The damaged store's logs are copied, and then replayed into SST files. A damaged file's rows are written

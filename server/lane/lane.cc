@@ -256,6 +256,7 @@ void Lane::Publish(Now now) {
   numbers_.time_of_day_offset_ms = static_cast<int64_t>(node_.TimeMs(now)) - now.steady.value / 1000;
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
   numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().gc_watermark);
+  numbers_.cut_is_suspended = node_.cut_is_suspended();
   numbers_.steps = node_.steps();
   CountMoves(now);
   if (hints != *numbers_.hints) numbers_.hints = std::make_shared<const NodeNumbers::Hints>(std::move(hints));

@@ -80,6 +80,7 @@ struct NodeNumbers {
   uint64_t timestamps_ahead_ms = 0;
   // The same for the confirmed cut. 0 within the difference that clocks may have.
   uint64_t cut_ahead_ms = 0;
+  bool cut_is_suspended = true;  // See IsCutSuspended.
   // The time of day that the core goes by, minus the steady clock. Unset before the first turn.
   std::optional<int64_t> time_of_day_offset_ms = {};
   uint64_t records_from_the_future = 0;

@@ -137,6 +137,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_stable_cut_blockers",
         "Members that tombstone garbage collection is waiting for; brief waits are normal.",
         [&lane] { return lane.Read().cut_blockers->size(); });
+  gauge("gyre_stable_cut_is_suspended",
+        "1 while garbage collection waits for a rebalance, or for a node that is down, refilling or full.",
+        [&lane] { return lane.Read().cut_is_suspended ? 1 : 0; });
   gauge("gyre_hints_held", "Hints (missed writes) held for other nodes.",
         [&lane] { return lane.Read().hints_held; });
   gauge("gyre_hints_held_bytes", "Bytes of hints held for other nodes.", [&lane] {

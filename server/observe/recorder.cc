@@ -93,6 +93,7 @@ double SumOfSeries(const auto& series, std::string_view prefix) {
 
 void Recorder::Look(const Metrics& metrics, Now now) {
   for (const auto& [condition, metric] : kStates) Note(condition, metrics.Sum(metric) > 0, now.steady);
+  Note("undisturbed", metrics.Sum("gyre_stable_cut_is_suspended") == 0, now.steady);
   Note("partition_large", metrics.Sum("gyre_partition_fullness_max") >= PartitionWatch::kNearlyFull,
        now.steady);
   for (const auto& [event, lasts] : kEvents) {

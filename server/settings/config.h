@@ -37,6 +37,7 @@ struct Config {
     std::string machine;  // empty: the kernel's boot id names it
     int per_machine = 1;
     bool reset_after_removal = false;
+    int final_exit_code = 1;
   } node;
   struct {
     std::string client;

@@ -72,6 +72,10 @@ std::span<const Setting> Settings() {
             "if this node is removed from the cluster, it exits and next starts as a new node; a store that "
             "still holds data is moved aside",
             [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
+      Within("node.final_exit_code", kNumber, "1", 1, 125,
+             "exit code of a node that a restart cannot help, because it was removed, declared dead or taken "
+             "over",
+             [](Config& c, const Value& v) { Take(v, c.node.final_exit_code); }),
 
       Plain("listen.client", kAddress, "127.0.0.1:7400", "address for clients and operators",
             [](Config& c, const Value& v) { Take(v, c.listen.client); }),

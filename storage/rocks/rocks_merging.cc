@@ -7,6 +7,7 @@
 #include <rocksdb/metadata.h>
 #include <utility>
 
+#include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_pressure.h"
 #include "storage/time/steady_now.h"
 
@@ -104,7 +105,7 @@ void Merging::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobIn
   Family& family = families_[job.cf_name];
   if (CanDoWithout(job.status)) {
     family.wanted = State::kStopped;
-    family.lacks_room = job.status.IsNoSpace();
+    family.lacks_room = LacksSpace(job.status);
     family.again_at = job.status.IsCorruption() ? absl::InfiniteFuture() : SteadyNow() + kAgainAfter;
   } else if (job.status.ok() && family.state == State::kCatchesUp && family.wanted == family.state) {
     family.wanted = StateToGoOn(family);

@@ -18,6 +18,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <sys/resource.h>
+#include <sys/statvfs.h>
 #include <utility>
 
 #include "storage/rocks/rocks_manifest.h"
@@ -230,6 +231,13 @@ std::string AdviceFor(const std::string& why, const std::string& path) {
   return "check the disk and its file system";
 }
 
+std::string HowToGetSpace(const std::string& why, const std::string& path) {
+  if (EndsWith(why, EDQUOT)) return "raise the quota, or remove other files that count against it";
+  struct statvfs disk = {};
+  const bool lacks_inodes = statvfs(path.c_str(), &disk) == 0 && disk.f_files > 0 && disk.f_favail == 0;
+  return lacks_inodes ? "it has no free inodes (df -i), so remove other files" : "free some space";
+}
+
 rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& options) {
   rocksdb::DBOptions db;
   if (options.env != nullptr) db.env = options.env;
@@ -335,6 +343,12 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   return opened;
 }
 
+// RocksDB reports an exceeded quota as an ordinary I/O error, and keeps no errno.
+bool LacksSpace(const rocksdb::Status& status) {
+  return status.IsNoSpace() || status.subcode() == rocksdb::Status::SubCode::kSpaceLimit ||
+         (status.IsIOError() && EndsWith(status.ToString(), EDQUOT));
+}
+
 absl::Status StatusOf(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return absl::OkStatus();
   if (status.IsNotFound()) return absl::NotFoundError("no such entry in " + path);
@@ -344,9 +358,9 @@ absl::Status StatusOf(const rocksdb::Status& status, const std::string& path) {
     return absl::DataLossError("the store in " + path + " is damaged: " + why +
                                "; its unreadable rows have to come from other replicas");
   }
-  if (status.IsNoSpace() || status.subcode() == rocksdb::Status::SubCode::kSpaceLimit) {
-    return absl::ResourceExhaustedError("the disk of " + path + " is full: " + why + "; free some space");
-  }
+  if (LacksSpace(status))
+    return absl::ResourceExhaustedError("the disk of " + path + " is full: " + why + "; " +
+                                        HowToGetSpace(why, path));
   if (IsLockHeld(why)) {
     return absl::UnavailableError("the data directory " + path + " is in use by another process: " + why +
                                   "; stop that process, or choose another directory");

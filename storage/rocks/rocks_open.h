@@ -67,6 +67,8 @@ inline rocksdb::ReadOptions ToRead() {
 
 // One of Engine's errors, as a sentence that names the directory.
 absl::Status StatusOf(const rocksdb::Status& status, const std::string& path);
+// Whether the disk is full, has no inodes left, or has reached a quota.
+bool LacksSpace(const rocksdb::Status& status);
 
 inline rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 inline std::string_view ViewOf(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }

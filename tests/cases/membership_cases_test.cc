@@ -11,11 +11,13 @@
 namespace gyre {
 namespace {
 
-// Nobody who is up knows of this node, nor gives it anything.
+// Nobody who is up gives this node anything, nor knows of it, unless it still waits for its hand-over.
 void ExpectGone(Moving& cluster, int gone) {
   for (int i = 0; i < cluster.size(); ++i) {
     if (!cluster.up(i) || i == gone) continue;
-    EXPECT_FALSE(cluster[i].known().contains(IdOf(gone))) << "node " << i;
+    if (std::ranges::count(cluster[i].layouts().leaving, IdOf(gone)) == 0) {
+      EXPECT_FALSE(cluster[i].known().contains(IdOf(gone))) << "node " << i;
+    }
     EXPECT_LT(cluster[i].view()->ring.IndexOf(IdOf(gone)), 0) << "node " << i;
     EXPECT_EQ(cluster[i].layouts().other, nullptr) << "node " << i;
   }
@@ -34,7 +36,8 @@ TEST(CasesE, Case45_WhoWasRemovedNeverReturnsByTheGossipOfWhoSleptThroughIt) {
   cluster.Crash(1);
   ASSERT_TRUE(cluster.RunUntil(Seconds(20), [&] { return cluster.Finished(); }));
   cluster.Crash(4);
-  cluster.Run(Seconds(70));
+  cluster.Run(Seconds(3700));
+  for (const int i : {0, 2, 3}) ASSERT_TRUE(cluster[i].layouts().leaving.empty());
   ExpectGone(cluster, 4);
   cluster.Start(1);
   for (int second = 0; second < 300; ++second) {
@@ -46,6 +49,20 @@ TEST(CasesE, Case45_WhoWasRemovedNeverReturnsByTheGossipOfWhoSleptThroughIt) {
     }
   }
   EXPECT_TRUE(cluster.Finished());
+}
+
+TEST(CasesE, Case45_WhoWasRemovedLongAfterItsDeathKeepsItsNameWhileItIsAwaited) {
+  Moving cluster(0, 4);
+  cluster.Crash(3);
+  cluster.Run(Seconds(120));
+  ASSERT_TRUE(cluster.Apply(0, Moving::Removing(3)).ok());
+  ASSERT_TRUE(cluster.RunUntil(Seconds(20), [&] { return cluster.Finished(); }));
+  cluster.Run(Seconds(3500));
+  EXPECT_EQ(cluster[0].layouts().leaving, std::vector{IdOf(3)});
+  EXPECT_TRUE(cluster[0].known().contains(IdOf(3)));
+  cluster.Run(Seconds(200));
+  EXPECT_TRUE(cluster[0].layouts().leaving.empty());
+  ExpectGone(cluster, 3);
 }
 
 // The removed one itself comes up where it always was, with all that it knew, before and after it was told.

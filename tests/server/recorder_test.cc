@@ -20,14 +20,23 @@ class RecorderTest : public testing::Test {
     recorder_.Tell(request, now, reply);
     return reply;
   }
+  void SetUp() override { suspended_.Set(1); }
   Lasting LastingAt(int64_t second) {
     const v1::NodeStatsReply reply = LookAt(second);
     return {reply.lasting_ms().begin(), reply.lasting_ms().end()};
   }
 
   Metrics metrics_;
+  Gauge& suspended_ = metrics_.AddGauge("gyre_stable_cut_is_suspended", "");
   Recorder recorder_;
 };
+
+TEST_F(RecorderTest, KnowsHowLongTheClusterHasBeenUndisturbed) {
+  EXPECT_EQ(LastingAt(1), Lasting());
+  suspended_.Set(0);
+  LookAt(2);
+  EXPECT_EQ(LastingAt(5), (Lasting{{"undisturbed", 3000}}));
+}
 
 TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   Counter& failed =

@@ -29,6 +29,7 @@ struct RegisterCommand {
   uint64_t ttl_ms = 0;        // instead: it counts from the ballot under which the write is first proposed
   bool keeps_expiry = false;  // of a value that is there
   bool may_create = true;     // its partition has room
+  bool counts_as_delete = false;  // a put that may use the disk space that is kept for deletes
 
   WriteId id;
   uint64_t stamp_ms = 0;  // the same on all attempts; 0: its client gives none

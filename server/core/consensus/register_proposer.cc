@@ -61,7 +61,8 @@ const char* WhyNoVote(const Turn& turn, NodeId node, peer::VoteResult result) {
 
 peer::Room RoomFor(const RegisterCommand& command) {
   using enum RegisterCommand::Kind;
-  return command.kind == kPut || command.kind == kAdd ? peer::Room::kPuts : peer::Room::kDeletes;
+  const bool adds_data = (command.kind == kPut || command.kind == kAdd) && !command.counts_as_delete;
+  return adds_data ? peer::Room::kPuts : peer::Room::kDeletes;
 }
 
 std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOutcome& outcome,

@@ -83,6 +83,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
                          .expires_ms = expiry.at_ms,
                          .ttl_ms = expiry.ttl_ms,
                          .keeps_expiry = put.delta.has_value() || put.keep_expiry,
+                         .counts_as_delete = put.counts_as_delete,
                          .id = put.write_id,
                          .stamp_ms = put.stamp_ms,
                          .retry = put.retry};

@@ -87,6 +87,13 @@ std::optional<GcBlocker> WhyNotReady(const Turn& turn, NodeId node, const Report
 
 }  // namespace
 
+bool IsCutSuspended(const Turn& turn, const MemberReports& reports, const Report& own) {
+  return turn.layouts.cut_rests() || std::ranges::any_of(ActiveMembers(turn.layouts), [&](NodeId node) {
+           return WhyAbsent(turn, node, node == turn.self ? &own : reports.Find(node)) != nullptr ||
+                  turn.conditions.DiskOf(node) != Conditions::Disk::kWorking;
+         });
+}
+
 std::vector<GcBlocker> FindBlockers(const Turn& turn, const MemberReports& reports, const Report& own,
                                     uint64_t drift_ms) {
   const std::vector<NodeId> members = ActiveMembers(turn.layouts);

@@ -24,4 +24,8 @@ struct GcBlocker {
 std::vector<GcBlocker> FindBlockers(const Turn& turn, const MemberReports& reports,
                                     const MemberReports::Entry& own, uint64_t drift_ms);
 
+// Whether the cut cannot advance by design: a member is down, incomplete or unable to store values, a former
+// member is awaited, or data moves. A pure function. REQUIRES: turn.view().
+bool IsCutSuspended(const Turn& turn, const MemberReports& reports, const MemberReports::Entry& own);
+
 }  // namespace gyre

@@ -23,8 +23,9 @@ void HeartbeatJob::Tick(const Turn& turn) {
   sender_.FinishRound(turn, stable_cut_.report(),
                       self_check_.Run(turn.now.steady, parts_.replica, parts_.clock.RoundTripInRegion(turn)));
   SetCondition(turn, turn.self, sender_.condition());
-  blockers_ = FindBlockers(turn, tracker_.reports(),
-                           {.cuts = stable_cut_.report(), .wall_ms = sender_.broadcast_ms()}, drift_ms());
+  const MemberReports::Entry own = {.cuts = stable_cut_.report(), .wall_ms = sender_.broadcast_ms()};
+  blockers_ = FindBlockers(turn, tracker_.reports(), own, drift_ms());
+  cut_is_suspended_ = IsCutSuspended(turn, tracker_.reports(), own);
   parts_.clock.Check(turn);
 }
 

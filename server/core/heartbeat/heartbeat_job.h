@@ -57,6 +57,7 @@ class HeartbeatJob final : public BackgroundJob {
   bool excuse_is_durable() const { return tracker_.excuse_is_durable(); }
   // As of the last round.
   const std::vector<GcBlocker>& blockers() const { return blockers_; }
+  bool cut_is_suspended() const { return cut_is_suspended_; }
 
  private:
   CutFacts GatherFacts(const Turn& turn) const;
@@ -67,6 +68,7 @@ class HeartbeatJob final : public BackgroundJob {
   WatermarkTracker tracker_;
   StableCut stable_cut_;
   std::vector<GcBlocker> blockers_;
+  bool cut_is_suspended_ = true;
   SelfCheck self_check_;
   HeartbeatSender sender_;
   bool was_incomplete_ = false;

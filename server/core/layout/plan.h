@@ -93,6 +93,10 @@ struct NodeStatistics {
   bool asks_for_consent = false;    // its rebuild waits for an operator (rebuild.h)
   bool stop_claimed = false;        // it is up, but may stop at any moment
   MachineLabel machine = {};
+  // Of its disk.
+  uint64_t store_bytes = 0;
+  std::optional<uint64_t> free_bytes = {};
+  uint64_t reserve_bytes = 0;
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
 inline bool IsUp(const ClusterStatistics& statistics, NodeId node) {

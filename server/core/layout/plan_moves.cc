@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "server/core/layout/needed.h"
 #include "server/core/layout/plan.h"
 #include "server/core/layout/plan_regions.h"
+#include "server/core/layout/plan_space.h"
 #include "server/core/layout/regions.h"
 #include "server/core/layout/row_spread.h"
 
@@ -124,6 +126,7 @@ class Planning {
     plan.after = BalanceOf(next_);
     plan.region_losses = WhatEachLossWouldStop(next_);
     plan.warnings = WarningsAboutRegions(base_.layout, next_.layout);
+    std::ranges::move(WarningsAboutSpace(plan.moves, statistics_), std::back_inserter(plan.warnings));
     CheckClaimedStops(plan);
     WarnOfNodes(plan);
     WarnOfReplacements(plan);

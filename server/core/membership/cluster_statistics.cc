@@ -39,6 +39,9 @@ ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, 
                       .asks_for_consent = facts.rebuild_awaits_consent};
     statistics[id].stop_claimed = sight.up && !facts.stop_claimed_by.empty();
     statistics[id].machine = info.machine;
+    statistics[id].store_bytes = facts.bytes;
+    statistics[id].free_bytes = facts.disk_free_bytes;
+    statistics[id].reserve_bytes = facts.disk_reserve_bytes;
   }
   for (const control::MemberStep& step : steps) {
     if (const auto found = statistics.find(step.node); found != statistics.end())

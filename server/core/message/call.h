@@ -43,6 +43,7 @@ struct PutCall {
   // For all keyspaces.
   bool keep_expiry = false;
   bool tell_value_found = false;
+  bool counts_as_delete = false;  // for a full disk, in linearizable keyspaces
   uint64_t else_expires_ms = 0;
   SumBounds bounds = {};      // of an add
   uint64_t not_after_ms = 0;  // for linearizable keyspaces

@@ -81,7 +81,13 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .awaited_rebuilds = ToSomeNodes(from.facts().awaited_rebuilds()),
                     .rebuilds_next = from.facts().rebuilds_next(),
                     .last_backup_ms = from.facts().last_backup_ms(),
-                    .stop_claimed_by = from.facts().stop_claimed_by()},
+                    .stop_claimed_by = from.facts().stop_claimed_by(),
+                    .refused_records = from.facts().refused_records(),
+                    .disk_free_bytes = from.facts().has_disk_free_bytes()
+                                           ? std::optional(from.facts().disk_free_bytes())
+                                           : std::nullopt,
+                    .disk_reserve_bytes = from.facts().disk_reserve_bytes(),
+                    .certificate_expires_s = from.facts().certificate_expires_s()},
           .name = from.name(),
           .region = from.region(),
           .machine = {from.machine(), from.machine_declared()}};
@@ -415,6 +421,10 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_scrubbed_ms(from.scrubbed_ms);
   to.set_last_backup_ms(from.last_backup_ms);
   to.set_stop_claimed_by(from.stop_claimed_by);
+  to.set_refused_records(from.refused_records);
+  if (from.disk_free_bytes) to.set_disk_free_bytes(*from.disk_free_bytes);
+  to.set_disk_reserve_bytes(from.disk_reserve_bytes);
+  to.set_certificate_expires_s(from.certificate_expires_s);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

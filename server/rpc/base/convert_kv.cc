@@ -187,6 +187,7 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .version_above = request.version_above(),
                   .keep_expiry = request.keep_expiry(),
                   .tell_value_found = request.tell_value_found(),
+                  .counts_as_delete = request.counts_as_delete(),
                   .else_expires_ms = request.else_expires_at_ms(),
                   .not_after_ms = request.not_after_ms(),
                   .begun_ms = request.begun_ms(),
@@ -341,6 +342,7 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   request.set_timestamp_limit_ms(call.timestamp_limit_ms);
   request.set_timestamp_floor_ms(call.timestamp_floor_ms);
   request.set_begun_ms(call.begun_ms);
+  request.set_counts_as_delete(call.counts_as_delete);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 

@@ -44,8 +44,8 @@ void Teller::NoteRefusal(const Telling& telling) {
   if (now < warn_at_) return;
   warn_at_ = now + std::chrono::minutes(1);
   spdlog::warn(
-      "The node at {} refuses this one: {}; check the seeds of both, or remove the data directory of the "
-      "node that is in the wrong cluster.",
+      "The node at {} refuses this one: {}; check the seeds of both. If one has taken the other's cluster "
+      "over, keep both data directories: see docs/operating/recovery.md.",
       telling.address, BoundedMessage(telling.status.error_message()));
 }
 

@@ -75,6 +75,30 @@ TEST_F(DiskCauses, AnotherFullDiskKeepsTombstones) {
   EXPECT_EQ(tombstones->steps.at(0).commands.at(0), "ssh db-3 df -h");
 }
 
+TEST_F(DiskCauses, RowsThatHaveMovedAwayAreNoReasonToDeleteKeys) {
+  cluster.facts(2).set_dropping(true);
+  Expect("It still holds rows that have moved to other nodes. The rest is live data.",
+         {"gyre cluster moves"});
+}
+
+TEST_F(DiskCauses, ARebalanceThatAddsDataCanBeAborted) {
+  cluster.Rebalance();
+  cluster.reports[MadeUpCluster::Id(2)].moves = cluster.reports[MadeUpCluster::Id(3)].moves;
+  std::vector<std::string> advised;
+  for (const health::Finding& finding : cluster.Judge().findings)
+    advised.push_back(finding.kind + ": " + finding.steps.at(0).commands.at(0));
+  EXPECT_THAT(advised, testing::UnorderedElementsAre("refuses-writes: gyre cluster moves abort",
+                                                     "rebalance: gyre cluster moves abort"));
+}
+
+TEST_F(DiskCauses, AQuotaOrALackOfInodesLeadsToTheLog) {
+  cluster.SetMetric(2, "gyre_disk_is_low", 0);
+  const health::Finding finding = cluster.Judge().findings.at(0);
+  EXPECT_THAT(finding.cause, testing::HasSubstr("its own report"));
+  ASSERT_EQ(finding.steps.size(), 1u);
+  EXPECT_THAT(finding.steps[0].commands, testing::ElementsAre(testing::HasSubstr("journalctl")));
+}
+
 TEST_F(DiskCauses, OtherFiles) {
   SetMiB("gyre_disk_occupied_bytes", 10);
   Expect("Files outside the data directory take 800 MiB.", {});

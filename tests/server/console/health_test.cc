@@ -194,6 +194,27 @@ TEST(Health, TheStableCutCountsOnlyWhenItIsStuck) {
   EXPECT_EQ(Gist(cluster), "healthy tombstones");
 }
 
+TEST(Health, TheConsequencesOfAnOutageAreNoFurtherFaults) {
+  for (const bool tells_suspension : {true, false}) {
+    MadeUpCluster cluster(3);
+    cluster.status.mutable_stable_cut()->set_lag_ms(7'200'000);
+    cluster.HoldCutBack(3, "it has not compared with all replicas");
+    cluster.Lasts(1, "unequal", 7'200'000);
+    if (tells_suspension) cluster.SetMetric(1, "gyre_stable_cut_is_suspended", 1);
+    cluster.Kill(3);
+    EXPECT_EQ(Gist(cluster), "degraded down");
+
+    cluster.node(3).set_state(v1::Node::UP);
+    const auto gist_after = [&](uint64_t ms) {
+      tells_suspension ? cluster.Lasts(1, "undisturbed", ms) : cluster.node(3).set_state_ms(ms);
+      return Gist(cluster);
+    };
+    EXPECT_EQ(gist_after(20'000), "healthy");
+    EXPECT_EQ(gist_after(300'000), "healthy tombstones");
+    EXPECT_EQ(gist_after(3'600'001), "degraded tombstones unequal");
+  }
+}
+
 TEST(Health, TheClockCheckAfterALongStopIsRoutine) {
   for (const auto kind : {v1::CutBlocker::ROUTINE, v1::CutBlocker::UNTOLD}) {
     MadeUpCluster cluster(3);
@@ -244,6 +265,14 @@ TEST(Health, WarningsLeaveItHealthyUntilTheyAreUrgent) {
   EXPECT_EQ(Gist(cluster), "healthy past-damage healed certificate backup waiting versions");
   cluster.SetMetric(2, "gyre_certificate_expiry_seconds", kNowS + 86'400);
   EXPECT_THAT(Gist(cluster), StartsWith("degraded certificate "));
+}
+
+TEST(Health, ANodeWithAnExpiredCertificateIsNotMerelySilent) {
+  MadeUpCluster cluster(3);
+  cluster.reports[MadeUpCluster::Id(2)].error = "the handshake has failed";
+  cluster.facts(2).set_certificate_expires_s(MadeUpCluster::kNowMs / 1000 - 1);
+  ASSERT_EQ(Gist(cluster), "degraded certificate");
+  EXPECT_THAT(cluster.Judge().findings[0].title, testing::HasSubstr("has expired"));
 }
 
 TEST(Health, TheAdviceOnACertificateFitsAPod) {
@@ -298,6 +327,9 @@ TEST(Health, ALeaverIsWaitedForWhileItHandsOver) {
   EXPECT_EQ(Gist(cluster), "recovering leaving");
   leaver.set_handed_over(true);
   EXPECT_EQ(Gist(cluster), "healthy left");
+  EXPECT_EQ(cluster.Judge().findings[0].severity, health::Severity::kNote);
+  leaver.mutable_node()->mutable_facts()->set_refused_records(1);
+  EXPECT_EQ(cluster.Judge().findings[0].severity, health::Severity::kWarning);
   leaver.set_handed_over(false);
   leaver.mutable_node()->set_state(v1::Node::DOWN);
   cluster.Advise("give-up", 4, "gyre cluster give-up");

@@ -37,6 +37,13 @@ TEST(StatusOf, SaysWhatToDoAboutErrorsOfTheSystem) {
   EXPECT_THAT(Told("While open a file for appending: /d/1.log", EMFILE, "/d"), HasSubstr("ulimit -n"));
 }
 
+TEST(StatusOf, AnExceededQuotaIsAFullDisk) {
+  const absl::Status status =
+      StatusOf(rocksdb::Status::IOError("While appending to file: /d/1.sst", std::strerror(EDQUOT)), "/d");
+  EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_THAT(std::string(status.message()), HasSubstr("raise the quota"));
+}
+
 TEST(StatusOf, NamesTheOwnerOfFilesThatMayNotBeUsed) {
   if (geteuid() != 0) GTEST_SKIP() << "only root can give files away";
   const TemporaryDirectory directory;

@@ -184,6 +184,13 @@ void AddressBook::Forget(NodeId node) {
   machine_told_.erase(node);
 }
 
+void AddressBook::ForgetFacts(NodeId node) {
+  assert(node != self_);
+  NodeFactsValue& facts = nodes_.at(node).facts;
+  changed_ |= !facts.version.empty();
+  facts = {.hints_for = std::move(facts.hints_for)};
+}
+
 void AddressBook::Beat(Micros now, const NodeFactsValue& facts) {
   NodeInfoValue& self = nodes_.at(self_);
   ++self.heartbeat;

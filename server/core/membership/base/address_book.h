@@ -46,6 +46,9 @@ class AddressBook {
 
   // As if it had never been heard of. REQUIRES: not this node.
   void Forget(NodeId node);
+  // Keeps only its name, its addresses and its count of hints. So its version, for example, no longer holds a
+  // feature back. REQUIRES: it is known, and not this node.
+  void ForgetFacts(NodeId node);
 
   // This node's next heartbeat, with the facts of now.
   void Beat(Micros now, const NodeFactsValue& facts);

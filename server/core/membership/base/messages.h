@@ -53,6 +53,10 @@ struct NodeFactsValue {
   bool rebuilds_next = false;                 // it is about to rebuild its damaged store (layout/rebuild.h)
   uint64_t last_backup_ms = 0;                // of the last complete one that it was told of, since 1970
   std::string stop_claimed_by = {};           // StopClaim::holder
+  uint64_t refused_records = 0;               // LaneSteps::too_old
+  std::optional<uint64_t> disk_free_bytes = {};
+  uint64_t disk_reserve_bytes = 0;
+  int64_t certificate_expires_s = 0;  // since 1970; 0 without TLS
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -286,6 +286,7 @@ void Gossip::TellSteps(MembershipOutbox& out) {
 void Gossip::TellThatAllIsHandedOver(Now now, MembershipOutbox& out) {
   facts_.dropping = false;
   facts_.hints_for.clear();
+  facts_.refused_records = known_.lane.too_old;
   facts_.layout_epoch = known_.epoch();
   known_.book.Beat(now.steady, facts_);
   const control::Hello hello = MakeHello(/*answer_wanted=*/true);

@@ -27,7 +27,8 @@ bool MessageFilter::Admit(Now now, const control::Message& message, MembershipOu
     post_.WarnOncePerMinute(
         now, message.from,
         "Dropped a message from node " + ToString(message.from) + " at " + message.from_address +
-            ", which was given up and still runs: stop it for good, and remove its data directory.",
+            ", which was given up and still runs. Stop it permanently, but keep its data "
+            "directory, which may hold the only copy of some writes: see docs/operating/recovery.md.",
         out);
     // It ends when it sees that.
     if (std::holds_alternative<control::Hello>(message.body))
@@ -92,13 +93,18 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
   }
   if (take_over_.under_way() && message.cluster_id == take_over_.cluster_id())
     return false;  // its layout is on its way
+  // This node has lost its store, and its identity file may predate a take-over that has kept it. Only the
+  // sender's layout can tell. A node that the take-over has declared dead gets no answer.
+  if (!known_.view() && !succession_.has_promised() && std::holds_alternative<control::Hello>(message.body))
+    post_.Send({message.from, message.from_address}, control::LayoutWanted{}, out);
   if (MistakesThisNode(message)) wanted_until_ = now.steady + Seconds(60);
   post_.WarnOncePerMinute(
       now, message.from,
       dropped + ", this node " +
           (known_.view() || !succession_.has_promised() ? "to " : "has promised to form ") +
           ToString(Token{succession_.cluster_id()}) +
-          "; check the seeds of both, or remove the data directory of the one that is wrong here.",
+          "; check the seeds of both. If one has taken the other's cluster over, keep both data "
+          "directories: see docs/operating/recovery.md.",
       out);
   return false;
 }

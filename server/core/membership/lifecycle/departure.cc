@@ -10,6 +10,12 @@ namespace {
 
 constexpr Micros kTellAllFor = Seconds(5);  // that nothing is left to be waited for
 
+std::string RefusedRecords(uint64_t count) {
+  return std::to_string(count) +
+         " records were not taken, because they are older than what the others remember of deletes: they "
+         "were replaced or deleted meanwhile, or never reached another node";
+}
+
 }  // namespace
 
 absl::Status Departure::Load(const Persisted& persisted) {
@@ -64,7 +70,12 @@ bool Departure::Notice(Now now, MembershipOutbox& out) {
   if (!others_know_ && now.steady < ends_at_) return false;
   removal_said_ = true;
   if (left_in_order_) {
-    out.log.push_back("This node has left the cluster and handed over all it had: it may be stopped.");
+    if (known_.lane.too_old == 0) {
+      out.log.push_back("This node has left the cluster and handed over all it had: it may be stopped.");
+    } else {
+      out.warnings.push_back("This node has left the cluster and may be stopped, but " +
+                             RefusedRecords(known_.lane.too_old) + ".");
+    }
   } else {
     out.removed = removed();
   }
@@ -75,18 +86,16 @@ std::string Departure::removed() const {
   if (known_.layouts().GaveUp(known_.self())) {
     return "this node (" + ToString(known_.self()) + ") was given up, as the layout of epoch " +
            std::to_string(known_.epoch()) +
-           " says, and never joins again: its rows may be older than deletes that the others have forgotten; "
-           "remove its data directory, identity included, to start as a new node";
+           " says, and never joins again: its rows may be older than deletes that the others have forgotten. "
+           "Its data directory may hold the only copy of some writes. Once you no longer need it, remove it, "
+           "identity included, to start as a new node";
   }
   if (!handed_over_ || !known_.HasLeft(known_.self())) return "";
-  const std::string too_old =
-      known_.lane.too_old == 0
-          ? ""
-          : " (" + std::to_string(known_.lane.too_old) +
-                " records were not taken, because they are older than what the others remember of "
-                "deletes: they were replaced or deleted meanwhile, or never reached another node)";
+  const std::string outcome = known_.lane.too_old == 0
+                                  ? "has handed over what only it had"
+                                  : "could not hand over all (" + RefusedRecords(known_.lane.too_old) + ")";
   return "this node (" + ToString(known_.self()) + ") was removed from the cluster, as the layout of epoch " +
-         std::to_string(known_.epoch()) + " says, has handed over what only it had" + too_old +
+         std::to_string(known_.epoch()) + " says, " + outcome +
          ", and never joins again; remove its data directory, "
          "identity included, to start as a new node";
 }

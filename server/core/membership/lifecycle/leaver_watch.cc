@@ -67,17 +67,20 @@ void LeaverWatch::Round(Now now, MembershipOutbox& out) {
 }
 
 // What others say of such a node is not taken; it is known for as long as it says something itself, which it
-// does while it hands over what is left with it.
+// does while it hands over what is left with it. A silent one stays known for as long as it is awaited, so
+// that operators can name it. It must not stay longer, or the next layout would begin the wait again.
 void LeaverWatch::Forget(Now now) {
-  std::vector<NodeId> gone;
+  leavers_.Tick(now.steady);
+  const std::vector<NodeId> awaited = leavers_.leaving();
+  std::vector<NodeId> silent;
   for (const auto& [id, info] : known_.book.nodes()) {
     if (id == known_.self() || !known_.HasLeft(id)) continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
-    if (!heard || now.steady - *heard >= kForgetAfter) gone.push_back(id);
+    if (!heard || now.steady - *heard >= kForgetAfter) silent.push_back(id);
   }
-  for (const NodeId node : gone) known_.book.Forget(node);
-  leavers_.Tick(now.steady);
-  known_.moves.SetLeaving(leavers_.leaving());
+  for (const NodeId node : silent)
+    std::ranges::binary_search(awaited, node) ? known_.book.ForgetFacts(node) : known_.book.Forget(node);
+  known_.moves.SetLeaving(awaited);
 }
 
 // The old replicas have had every write, but one of them may have lost its disk since. So the newcomers of an
