@@ -64,7 +64,7 @@ gyre_folder(backup    client/backup         WITH encryption format prune reposit
                                             NEEDS gyre_client gyre_stores gyre_format gyre_dynamodb_description absl::btree
                                                   PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
-                                                  tomlplusplus::tomlplusplus gyre_http gyre_console gyre_numbers CLI11::CLI11)
+                                                  tomlplusplus::tomlplusplus gyre_http gyre_console gyre_numbers CLI11::CLI11 OpenSSL::SSL)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
   target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 endif()

@@ -164,7 +164,8 @@ ClusterInfo WireStatus::Info() const {
         {step.kind(), {step.nodes().begin(), step.nodes().end()}, step.problem(), step.command()});
   }
   for (const v1::Leaver& leaver : reply.leavers()) {
-    info.leavers.push_back({NodeOf(leaver.node()), leaver.handed_over()});
+    info.leavers.push_back(
+        {NodeOf(leaver.node()), leaver.handed_over(), leaver.node().facts().refused_records()});
   }
   for (int i = 0; i < topology.nodes_size(); ++i) {
     NodeStatus node = NodeOf(topology.nodes(i));

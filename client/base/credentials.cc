@@ -4,6 +4,7 @@
 #include <absl/synchronization/mutex.h>
 #include <array>
 #include <chrono>
+#include <ctime>
 #include <grpcpp/security/tls_credentials_options.h>
 #include <map>
 #include <mutex>
@@ -156,11 +157,15 @@ absl::Status NotReached(const std::string& address, const Credentials& credentia
   // gRPC says in words only what failed. With TLS 1.3 the node judges after this side is done with the
   // handshake, and closes the connection before its first byte.
   if (Says(why, "handshake failed")) {
-    return absl::UnauthenticatedError("node " + address +
-                                      " is not trusted, or its certificate names another host: " + why);
+    return absl::UnauthenticatedError(
+        "node " + address + " is not trusted, or its certificate has expired or names another host: " + why);
   }
   const bool closed_at_once = Says(why, "failed to connect") && Says(why, "Socket closed");
   if (closed_at_once && FollowsHandshake(credentials)) {
+    if (credentials.certificate->facts.expires_s <= std::time(nullptr)) {
+      return absl::UnauthenticatedError("node " + address + " refused this client, because the certificate " +
+                                        credentials.tls->certificate + " or its CA has expired; renew it");
+    }
     return absl::UnauthenticatedError("node " + address +
                                       " closed the connection after the handshake: it does not trust this "
                                       "client's certificate (" +

@@ -220,7 +220,8 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .keep_expiry = options.keep_expiry,
                      .else_expires_at_ms = options.else_expires_at_ms,
                      .tell_value_found = options.tell_value_found,
-                     .not_after_ms = options.not_after_ms};
+                     .not_after_ms = options.not_after_ms,
+                     .counts_as_delete = options.counts_as_delete};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<PutResult>(
       handle_->connection, std::move(request),

@@ -84,7 +84,7 @@ void ListProfiles(Session& session) {
   }
   if (session.json) return session.Print(all);
   if (!session.terminal) return session.Print(rows);
-  if (all.empty()) return session.Note("there are no profiles yet; gyre profile add saves one");
+  if (all.empty()) return session.Narrate("there are no profiles yet; gyre profile add saves one");
   TerminalTable table;
   for (const std::string& title : rows.front()) table.columns.push_back({title});
   for (size_t i = 1; i < rows.size(); ++i) table.rows.emplace_back(rows[i].begin(), rows[i].end());

@@ -74,6 +74,7 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   put.set_else_expires_at_ms(r.else_expires_at_ms);
   put.set_not_after_ms(r.not_after_ms);
   put.set_begun_ms(r.begun_ms);
+  put.set_counts_as_delete(r.counts_as_delete);
   put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
 

@@ -17,7 +17,7 @@ target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)
 # The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
-set(GYRE_SOVERSION 0.5)
+set(GYRE_SOVERSION 0.7)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
                                           SOVERSION ${GYRE_SOVERSION})
 

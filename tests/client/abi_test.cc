@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.5.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.7.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.
@@ -19,7 +19,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(NodeStatus), 648u);
   EXPECT_EQ(sizeof(KeyspaceInfo), 232u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
-  EXPECT_EQ(sizeof(Leaver), 656u);
+  EXPECT_EQ(sizeof(Leaver), 664u);
   EXPECT_EQ(sizeof(ClusterInfo), 504u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);
@@ -46,7 +46,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(AdminClient), 136u);
   EXPECT_EQ(sizeof(Options), 248u);
   EXPECT_EQ(sizeof(Client), 56u);
-  EXPECT_EQ(sizeof(PutRequest), 360u);
+  EXPECT_EQ(sizeof(PutRequest), 368u);
   EXPECT_EQ(sizeof(GetRequest), 120u);
   EXPECT_EQ(sizeof(DeleteRequest), 216u);
   EXPECT_EQ(sizeof(ScanRequest), 264u);
@@ -55,7 +55,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(Connection), 8u);
   EXPECT_EQ(sizeof(TlsFiles), 96u);
   EXPECT_EQ(sizeof(Replicas), 16u);
-  EXPECT_EQ(sizeof(PutOptions), 264u);
+  EXPECT_EQ(sizeof(PutOptions), 272u);
   EXPECT_EQ(sizeof(GetOptions), 120u);
   EXPECT_EQ(sizeof(AddOptions), 96u);
   EXPECT_EQ(sizeof(DeleteOptions), 152u);

@@ -81,6 +81,7 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
 void PrintTaken(Session& session, const std::string& location, const backup::TakeResult& taken,
                 const backup::PruneResult& pruned, const std::vector<std::string>& warnings) {
   const backup::Generation& generation = taken.generation;
+  WarnOfPruned(session, pruned);
   if (session.json) {
     return session.Print(Json{{"generation", generation.number},
                               {"nodes", generation.nodes.size()},

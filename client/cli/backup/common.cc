@@ -104,14 +104,15 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
   if (result.freed_bytes > 0)
     session.Print("freed " +
                   (session.terminal ? HumanBytes(result.freed_bytes) : DecimalBytes(result.freed_bytes)));
+  if (!result.blocked && !result.postponed.empty())
+    session.PrintWrapped("unused files stay until a later prune: " + result.postponed);
+}
+
+void WarnOfPruned(const Session& session, const backup::PruneResult& result) {
   if (!result.in_use.empty())
     session.Warn("kept for a restore that is running or was interrupted: " + GenerationsText(result.in_use) +
                  ". Finish that restore to free the space");
-  if (result.blocked) {
-    session.Warn("unused files stay until the damage is repaired: " + result.postponed);
-  } else if (!result.postponed.empty()) {
-    session.PrintWrapped("unused files stay until a later prune: " + result.postponed);
-  }
+  if (result.blocked) session.Warn("unused files stay until the damage is repaired: " + result.postponed);
 }
 
 std::string GenerationsText(const std::vector<uint64_t>& numbers) {

@@ -34,6 +34,8 @@ std::vector<std::string> DamageSentences(const std::vector<backup::DamagedRange>
 Json PruneJson(const backup::PruneResult& result);
 // Nothing if it has done nothing.
 void PrintPruned(const Session& session, const backup::PruneResult& result, bool dry_run);
+// With either kind of output.
+void WarnOfPruned(const Session& session, const backup::PruneResult& result);
 
 // "generation 4", "generations 4, 5".
 std::string GenerationsText(const std::vector<uint64_t>& numbers);

@@ -178,6 +178,7 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
     PrintLastCopies(session, repository);
     for (const std::string& warning : pruned->warnings) session.Note("warning: " + warning);
   }
+  WarnOfPruned(session, *pruned);
   if (!pruned->damage.ok()) session.Fail(pruned->damage, Effect::kRead);
 }
 
@@ -224,6 +225,7 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
   const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   session.json ? session.Print(PruneJson(*pruned)) : PrintPruned(session, *pruned, /*dry_run=*/false);
+  WarnOfPruned(session, *pruned);
   if (!pruned->unresumable.empty()) {
     session.Warn("an interrupted restore of " + GenerationsText(pruned->unresumable) +
                  " can no longer be resumed, so its cluster may lack keys. Restore another generation that "

@@ -9,6 +9,7 @@
 #include "client/cli/backup/common.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/question.h"
 
 namespace gyre::cli {
 namespace {
@@ -76,6 +77,13 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
   print_created("tables", restored.created_tables);
   if (total.differing > 0)
     session.PrintWrapped(absl::StrCat("keys that differed from the backup: ", total.differing));
+  session.PrintSentences("skipped:", DamageSentences(restored.skipped));
+}
+
+void WarnOfResult(const Session& session, const backup::RestoreOptions& options,
+                  const backup::RestoreResult& restored) {
+  const backup::KeyCounts total = CountsOfAllRuns(restored);
+  const char* const were = options.dry_run ? "would be" : "were";
   if (total.differing > 0 && !options.overwrite) {
     session.Warn(absl::StrCat("keys that differ from the backup ", were, " left unchanged: ", total.differing,
                               ". To replace them, add --overwrite"));
@@ -90,7 +98,6 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
     session.Note(options.dry_run ? "this would resume an interrupted restore"
                                  : "this resumed an interrupted restore, so some keys that were there "
                                    "already may count as written");
-  session.PrintSentences("skipped:", DamageSentences(restored.skipped));
 }
 
 // A restore that fails does not say which keyspaces it has changed.
@@ -101,11 +108,22 @@ void ForgetRestoredContexts(const Session& session, const absl::StatusOr<backup:
   }
 }
 
+// Every command that reads or writes keys goes by -k, so an operator may expect that of a restore, too.
+// Returns false if the operator has declined.
+bool ConfirmAllKeyspaces(Session& session, const backup::RestoreOptions& options, bool sure) {
+  if (session.keyspace == "default" || !options.selection.only.empty() || !options.selection.table.empty())
+    return true;
+  session.Warn("all keyspaces of the backup are restored, regardless of -k; to choose one, use --only " +
+               session.keyspace);
+  if (sure || !options.overwrite || options.dry_run || !SomebodyCanBeAsked() ||
+      Agrees("Revert the keys of all keyspaces to their values in the backup?"))
+    return true;
+  session.Fail(kOtherFailure, "CANCELLED", "nothing was restored");
+  return false;
+}
+
 void Restore(Session& session, const std::string& location, const PassphraseFlags& passphrase,
              backup::RestoreOptions options) {
-  if (session.keyspace != "default" && options.selection.only.empty() && options.selection.table.empty())
-    session.Note(
-        "all keyspaces of the backup are restored, regardless of -k; to choose one, use --only KEYSPACE");
   const std::unique_ptr<backup::ObjectStore> store =
       OpenOrFail(session, location, passphrase, /*create=*/false);
   if (store == nullptr) return;
@@ -121,8 +139,8 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   options.wait.pause = [&](absl::Duration time, const absl::Status& why) {
     if (time >= backup::Throttle::kPauseMax && !std::exchange(is_announced, true)) {
       line.Clear();
-      session.Note(absl::StrCat("waiting for the cluster, for up to ",
-                                absl::FormatDuration(options.wait.limit), ": ", why.message()));
+      session.Narrate(absl::StrCat("waiting for the cluster, for up to ",
+                                   absl::FormatDuration(options.wait.limit), ": ", why.message()));
     }
     absl::SleepFor(time);
   };
@@ -136,6 +154,7 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   } else {
     PrintRestored(session, options, location, *restored);
   }
+  WarnOfResult(session, options, *restored);
   if (!restored->crossed.ok()) session.FailHere(restored->crossed);
   if (restored->skipped.empty()) return;
   session.FailHere(absl::DataLossError(
@@ -211,6 +230,8 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
       command, "--wait", *wait_ms,
       "How long to wait if the cluster is overloaded, or replication to another region stalls (default: 5m)");
   command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
+  const auto sure = std::make_shared<bool>(false);
+  command.add_flag("--yes", *sure, "Do not ask for confirmation if --overwrite is combined with -k");
   command.add_flag("--skip-damaged", options->skip_damaged,
                    "Continue past damage in the backup, list it, and exit with 1");
   Explain(command,
@@ -224,9 +245,9 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
             "gyre cluster restore ./backups --generation 2 --only orders --overwrite"},
            {"Restore a keyspace beside the original, to compare them",
             "gyre cluster restore ./backups --only orders --as orders-restored"}});
-  command.callback([&session, location, passphrase, options, wait_ms] {
+  command.callback([&session, location, passphrase, options, wait_ms, sure] {
     if (*wait_ms) options->wait.limit = absl::Milliseconds(**wait_ms);
-    Restore(session, *location, *passphrase, *options);
+    if (ConfirmAllKeyspaces(session, *options, *sure)) Restore(session, *location, *passphrase, *options);
   });
 }
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/cli/base/characters.h"
+#include "client/cli/base/expired_certificate.h"
 #include "client/cli/base/text.h"
 #include "ring/node_names.h"
 
@@ -130,19 +131,23 @@ void Session::PrintBytes(const std::string& bytes) const {
 }
 
 void Session::Note(const std::string& message) const {
-  if (json) return;
   std::fflush(stdout);
+  if (json) return Write(stderr, LineOf({{"note", {{"message", message}}}}));
   Write(stderr, "gyre: " + (isatty(STDERR_FILENO) == 1 ? labels.InText(message) : message) + "\n");
 }
 
 void Session::Warn(const std::string& message) const {
-  if (json || isatty(STDERR_FILENO) != 1) return Note("warning: " + message);
   std::fflush(stdout);
+  if (json) return Write(stderr, LineOf({{"warning", {{"message", message}}}}));
+  if (isatty(STDERR_FILENO) != 1) return Note("warning: " + message);
   Write(stderr, Wrapped("gyre: warning: " + labels.InText(message), 2) + "\n");
 }
 
 void Session::Fail(const absl::Status& status, Effect effect) {
-  Fail(ExitCodeOf(status, effect), CodeName(status.code()), std::string(status.message()),
+  const std::string expired =
+      tls && absl::IsUnauthenticated(status) ? DescribeExpiredCertificate(endpoints) : "";
+  Fail(ExitCodeOf(status, effect), CodeName(status.code()),
+       (expired.empty() ? "" : expired + ". The error was: ") + std::string(status.message()),
        VersionFound(status));
 }
 

@@ -85,10 +85,14 @@ struct Session {
   // into them.
   void PrintBytes(const std::string& bytes) const;
 
-  // Something to know, on stderr; nothing for programs that read JSON.
+  // Something to know about what the command reads or changes, on stderr. With `json` it is a document.
   void Note(const std::string& message) const;
   // A Note that begins with "warning:", and is wrapped on a terminal.
   void Warn(const std::string& message) const;
+  // What the command is doing, on stderr; nothing with `json`.
+  void Narrate(const std::string& message) const {
+    if (!json) Note(message);
+  }
 
   // In a shell, drops the remembered context of a key of `keyspace` that this command is about to change.
   void ForgetContext(const std::string& key) const {

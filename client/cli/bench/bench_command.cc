@@ -347,8 +347,8 @@ void RunBench(Session& session, const BenchFlags& flags) {
     if (!loaded.ok()) return session.Fail(loaded, Effect::kWrite);
   }
   if (flags.is_trial())
-    session.Note(absl::StrCat("measuring gets and puts of ", HumanCount(flags.keys, "temporary key"), " for ",
-                              flags.seconds, " s"));
+    session.Narrate(absl::StrCat("measuring gets and puts of ", HumanCount(flags.keys, "temporary key"),
+                                 " for ", flags.seconds, " s"));
   bench->Run();
   if (const absl::Status saved = *history ? (*history)->Finish() : absl::OkStatus(); !saved.ok())
     return session.FailHere(saved);

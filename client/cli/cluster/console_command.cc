@@ -114,7 +114,7 @@ void ServeConsole(Session& session, const ConsoleFlags& flags) {
     session.Print(address);
   }
   if (std::fflush(stdout) != 0) return;
-  session.Note(
+  session.Narrate(
       "the console is at that address until Ctrl-C; anyone on this machine who knows it can see the cluster");
   if (!flags.no_browser) OpenInBrowser(address, opened);
   while (true) pause();

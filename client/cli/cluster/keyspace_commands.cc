@@ -10,6 +10,7 @@
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/dynamodb/description/names.h"
 
 namespace gyre::cli {
 namespace {
@@ -272,6 +273,21 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
   });
 }
 
+void WarnOfGatewayKeyspace(const Session& session, const std::string& name) {
+  const std::string used = "the DynamoDB gateway uses keyspace " + name;
+  if (name == dynamodb::kCatalogKeyspace) {
+    session.Warn(used + " for the descriptions of all tables. Without it, they work only after a restore");
+  } else if (name == dynamodb::kStreamsKeyspace) {
+    session.Warn(used +
+                 " for all streams. Without it, tables with a stream refuse writes until you stop the "
+                 "gateways, and run gyre-dynamodb --mend-indexes --new-streams");
+  } else if (name.starts_with(std::string(dynamodb::kCatalogKeyspace) + ".")) {
+    session.Warn(used +
+                 " for a table or an index. Without it, that table fails. To remove a table or an index, use "
+                 "DeleteTable or UpdateTable instead");
+  }
+}
+
 void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
   const auto flags = std::make_shared<KeyspaceFlags>();
   CLI::App* drop = keyspace.add_subcommand("drop", "Delete a keyspace and all its keys");
@@ -280,6 +296,7 @@ void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
   Explain(*drop, "This cannot be undone. The command asks for confirmation, but only on a terminal.",
           {{"Drop a keyspace", "gyre keyspace create scratch\ngyre keyspace drop scratch --yes"}});
   drop->callback([&session, flags] {
+    WarnOfGatewayKeyspace(session, flags->name);
     // Scripts have no terminal, and go on as ever.
     if (!flags->sure && SomebodyCanBeAsked() &&
         !Agrees("Drop keyspace \"" + flags->name + "\" and all keys in it?"))

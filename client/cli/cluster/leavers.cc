@@ -2,7 +2,7 @@
 #include "client/cli/cluster/leavers.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
@@ -13,9 +13,13 @@ namespace {
 
 constexpr absl::Duration kLookAgainEvery = absl::Milliseconds(300);
 constexpr absl::Duration kSilenceMax = absl::Minutes(1);
-constexpr uint64_t kGoneMs = 10'000;  // a link that breaks is back sooner
+constexpr absl::Duration kGoneAfter = absl::Seconds(10);  // a link that breaks is back sooner
 
-bool IsGone(const Leaver& leaver) { return leaver.node.state != "up" && leaver.node.state_ms >= kGoneMs; }
+// The node that answers may not know for how long a leaver has been down.
+bool IsGone(const Leaver& leaver, absl::Time seen_up_at) {
+  return leaver.node.state != "up" &&
+         std::max(absl::Milliseconds(leaver.node.state_ms), SteadyNow() - seen_up_at) >= kGoneAfter;
+}
 
 }  // namespace
 
@@ -25,6 +29,7 @@ Json LeaverJson(const Leaver& leaver) {
           {"state", leaver.node.state},
           {"hints_held", leaver.node.hints_held},
           {"handed_over", leaver.handed_over},
+          {"refused_records", leaver.refused_records},
           {"given_up", leaver.node.given_up},
           {"name", leaver.node.name}};
 }
@@ -32,6 +37,12 @@ Json LeaverJson(const Leaver& leaver) {
 std::string LeaverText(const Leaver& leaver) {
   const std::string name = "node " + leaver.node.id;
   if (leaver.node.given_up) return name + " has left and was given up: nothing waits for it";
+  if (leaver.handed_over && leaver.refused_records > 0) {
+    return name + " has left and may be stopped, but the members have refused " +
+           std::to_string(leaver.refused_records) +
+           " of its records as too old: they were replaced or deleted meanwhile, or never reached another "
+           "node";
+  }
   if (leaver.handed_over) return name + " has left and handed over all that it had: it may be stopped";
   if (leaver.node.state == "up") {
     const std::string hints =
@@ -46,8 +57,9 @@ std::string LeaverText(const Leaver& leaver) {
 
 absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
                                                  const std::vector<std::string>& nodes) {
-  std::set<std::string> were_up;
-  absl::Time answered_at = SteadyNow();
+  const absl::Time begun = SteadyNow();
+  std::map<std::string, absl::Time> seen_up_at;
+  absl::Time answered_at = begun;
   ProgressLine progress;
   while (!nodes.empty()) {
     const auto info = session.ClusterStatus();
@@ -62,11 +74,12 @@ absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
     for (const Leaver& leaver : info->leavers) {
       if (std::ranges::find(nodes, leaver.node.id) == nodes.end()) continue;
       leavers.push_back(leaver);
-      if (leaver.node.state == "up") were_up.insert(leaver.node.id);
+      if (leaver.node.state == "up") seen_up_at[leaver.node.id] = answered_at;
       if (leaver.handed_over || leaver.node.given_up) continue;
-      if (!IsGone(leaver)) {
+      const bool was_up = seen_up_at.contains(leaver.node.id);
+      if (!IsGone(leaver, was_up ? seen_up_at[leaver.node.id] : begun)) {
         awaited = &leaver;
-      } else if (were_up.contains(leaver.node.id)) {
+      } else if (was_up) {
         return absl::AbortedError(LeaverText(leaver));
       }
     }

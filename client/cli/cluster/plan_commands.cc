@@ -228,7 +228,7 @@ class WaitReport {
       text += ". Closed linearizable keys block it until you run gyre cluster accept-loss";
     if (std::exchange(told_, text) == text) return;
     progress.Clear();
-    session.Note(text);
+    session.Narrate(text);
   }
 
  private:
@@ -274,8 +274,14 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
   if (!text.ok()) return session.FailUsage(std::string(text.status().message()));
   const auto plan = PlanFromJson(*text);
   if (!plan.ok()) return session.FailUsage(path + ": " + std::string(plan.status().message()));
+  // The file may be hours old, and the disks fuller by now. If planning fails, so will Apply.
+  const absl::StatusOr<ClusterPlan> current = session.Admin().Plan(plan->changes);
   const auto epoch = session.Admin().Apply(*plan, force);
   if (!epoch.ok()) return session.Fail(epoch.status(), Effect::kWrite);
+  if (current.ok() && !current->warnings.empty()) {
+    if (session.terminal) session.ClusterStatus().IgnoreError();  // for the nodes' names
+    for (const std::string& warning : current->warnings) session.Warn(warning);
+  }
   absl::StatusOr<std::vector<Leaver>> leavers = std::vector<Leaver>();
   if (wait) {
     std::vector<std::string> leaving = plan->changes.remove;

@@ -93,7 +93,7 @@ void AwaitHealth(Session& session, const std::string& max_wait) {
       kind = found->report.findings[0].kind;
       why = NodeLabels(found->info).InText(found->report.findings[0].title);
     }
-    if (std::exchange(said, kind) != kind) session.Note("waiting: " + why);
+    if (std::exchange(said, kind) != kind) session.Narrate("waiting: " + why);
     // Each look asks every node, so a large cluster gets more rest.
     const size_t nodes = found.ok() ? found->info.nodes.size() : 0;
     Pause(std::min(absl::Milliseconds(500 + 10 * nodes), deadline - SteadyNow()));

@@ -235,7 +235,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   range->callback([&session, flags] { ReadRange(session, *flags); });
 }
 
-void Export(Session& session, const std::string& path) {
+void Export(Session& session, const std::string& path, const std::optional<Replicas>& r) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   std::unique_ptr<OutputFile> file;
@@ -255,7 +255,7 @@ void Export(Session& session, const std::string& path) {
   absl::Status status;
   uint64_t keys = 0;
   if (written.ok()) {
-    status = client->Scan({}, [&](const ScanRow& row) {
+    status = client->Scan({.r = r}, [&](const ScanRow& row) {
       ++keys;
       const Json json = JsonOf(row, MayHaveTtl(keyspace));
       if (file == nullptr) {
@@ -278,7 +278,7 @@ void Export(Session& session, const std::string& path) {
   if (keys == 0)
     return session.Warn("keyspace " + session.keyspace + " has no keys; use -k to select another");
   if (isatty(STDERR_FILENO) == 1 && std::fflush(stdout) == 0 && std::ferror(stdout) == 0)
-    session.Note("exported " + HumanCount(keys, "key") + " of keyspace " + session.keyspace);
+    session.Narrate("exported " + HumanCount(keys, "key") + " of keyspace " + session.keyspace);
 }
 
 }  // namespace
@@ -304,6 +304,8 @@ void AddBulkCommands(CLI::App& app, Session& session) {
     auto path = std::make_shared<std::string>("-");
     CLI::App* all = app.add_subcommand("export", "Write a keyspace to a file of JSON lines");
     all->add_option("FILE", *path, "The file, compressed if it ends in .gz (default: stdout)");
+    auto r = std::make_shared<std::string>();
+    all->add_option("-r", *r, kReadQuorumHelp)->type_name("COUNT")->check(NotEmpty());
     Explain(*all,
             "The lines include siblings and expiry times, and gyre import reads them. To back up a whole "
             "cluster, use gyre cluster backup.",
@@ -311,7 +313,7 @@ void AddBulkCommands(CLI::App& app, Session& session) {
              {"Copy the default keyspace into a new one",
               "gyre keyspace create staging\n"
               "gyre export | gyre -k staging import -"}});
-    all->callback([&session, path] { Export(session, *path); });
+    all->callback([&session, path, r] { Export(session, *path, ReplicasOf("-r", *r)); });
   }
 }
 

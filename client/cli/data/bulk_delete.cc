@@ -35,7 +35,7 @@ void BulkDelete::Complete(Delete& call) {
     if (SteadyNow() >= next_note_at_) {
       next_note_at_ = SteadyNow() + absl::Seconds(30);
       progress_.Clear();
-      session_.Note(absl::StrCat("waiting after ", completed_, " keys: ", call.result.status().message()));
+      session_.Narrate(absl::StrCat("waiting after ", completed_, " keys: ", call.result.status().message()));
     }
     if (!first) Pause(absl::Milliseconds(250));
     call.result = client_.Delete(call.key, call.options);

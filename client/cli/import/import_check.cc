@@ -95,8 +95,8 @@ Json ImportRemarks::AsJson(const Rows& rows) const {
 
 void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const RowForm& form) {
   constexpr size_t kUsualValueLimit = 1 << 20;
-  session.Note(input.name() + " is read as " + rows.what() +
-               "; these are its first rows (nothing is written):");
+  session.Narrate(input.name() + " is read as " + rows.what() +
+                  "; these are its first rows (nothing is written):");
   ImportRemarks remarks;
   Failures failures(session);
   ProgressLine progress;

@@ -87,7 +87,9 @@ absl::StatusOr<Lock> TakeLock(const Session& session, const Client& client, cons
   const SignalStop stop;
   CatchSignals();
   options.stop = stop.token();
-  options.on_wait = [&](const absl::Status& why) { session.Note("waiting: " + std::string(why.message())); };
+  options.on_wait = [&](const absl::Status& why) {
+    session.Narrate("waiting: " + std::string(why.message()));
+  };
   return Lock::Acquire(client, key, options);
 }
 

@@ -62,6 +62,11 @@ struct TableDescription {
   bool has_stream_on() const {
     return state != State::kDeleting && stream && stream->state <= StreamState::kEnabled;
   }
+  // Whether the table, one of its indexes or its stream is being deleted.
+  bool deletes_something() const {
+    return state == State::kDeleting || std::ranges::count(indexes, State::kDeleting, &Index::state) > 0 ||
+           (stream && stream->state >= StreamState::kDisabling);
+  }
   bool switches_stream() const { return stream && stream->state != StreamState::kEnabled; }
   bool makes_records() const {
     return stream && (stream->state == StreamState::kEnabling || stream->state == StreamState::kEnabled);

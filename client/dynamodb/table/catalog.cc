@@ -157,13 +157,16 @@ std::optional<Table> Catalog::Change(const std::string& name,
     const Clock::time_point asked_at = cluster_.now();
     const GetResult row = OrThrow(cluster_.client.Get(key, {.keyspace = kCatalogKeyspace}));
     std::optional<Table> table = Remember(name, row, asked_at);
+    const bool was_deleting = table && table->deletes_something();
     change(table);
     std::string encoded = table ? EncodeTable(*table) : "";
     if (encoded == (row.found() ? row.values.front().bytes : "")) return table;
+    // These changes must work on full disks, because they are how a user frees space.
+    const PutOptions put = {.keyspace = kCatalogKeyspace,
+                            .if_version = row.version(),
+                            .counts_as_delete = was_deleting || (table && table->deletes_something())};
     const absl::Status status =
-        table ? cluster_.client
-                    .Put(key, std::move(encoded), {.keyspace = kCatalogKeyspace, .if_version = row.version()})
-                    .status()
+        table ? cluster_.client.Put(key, std::move(encoded), put).status()
               : cluster_.client.Delete(key, {.keyspace = kCatalogKeyspace, .if_version = row.version()})
                     .status();
     Forget(name);

@@ -14,7 +14,13 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
     return {kInternal, "The write may or may not have happened." + said};
   switch (ReasonOf(status)) {
     case Reason::kNoSuchKeyspace:
-      return {kNoKeyspace, "A keyspace of this table is missing; nothing was changed." + said};
+      // The node's advice is to create the keyspace, which would not bring its rows back.
+      return {
+          kNoKeyspace,
+          "A keyspace of this table is missing; nothing was changed. If this persists, someone has dropped "
+          "it: see gyre keyspace list. For dynamodb-streams, stop the gateways, and run gyre-dynamodb "
+          "--mend-indexes --new-streams. For an index, delete the index and create it again. Otherwise "
+          "restore a backup."};
     case Reason::kPartitionFull:
       return {kCollectionFull,
               "Too many items have this partition key, in the table or in one of its indexes." + said};

@@ -119,6 +119,9 @@ struct Leaver {
   NodeStatus node = {};  ///< if the node is down, perhaps only its id is set
   /// Other nodes have all its data, so you may stop it and delete its data directory.
   bool handed_over = false;
+  /// Records that the members did not accept, because they predate the last garbage collection. They were
+  /// replaced or deleted meanwhile, or are lost. It counts from the node's last start; 0 before release 0.7.
+  uint64_t refused_records = 0;
 };
 /// One step of recovery from a permanent failure. Take it only if the nodes that are down will not come back.
 struct Advice {

@@ -53,6 +53,7 @@ struct PutRequest {
   std::optional<int64_t> highest = {};
   uint64_t not_after_ms = 0;
   uint64_t begun_ms = 0;  ///< for a retry, the earliest time of its first attempt; see kv.proto
+  bool counts_as_delete = false;
 };
 /// A get, as it is sent to a node; see GetOptions.
 struct GetRequest {

@@ -99,6 +99,9 @@ struct PutOptions {
   /// cluster's time is past this. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
   /// Needs 0.3 on all nodes.
   uint64_t not_after_ms = 0;
+  /// In a linearizable keyspace, a full disk accepts this put for as long as it accepts deletes. Use it only
+  /// for small records that you must update in order to delete data. Nodes before 0.7 ignore it.
+  bool counts_as_delete = false;
 };
 /// One key of Client::PutMany.
 struct PutEntry {

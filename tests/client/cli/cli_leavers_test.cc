@@ -53,9 +53,10 @@ TEST_F(LeaversTest, ApplyWaitsUntilTheyMayBeStopped) {
   EXPECT_GE(looks, 3);
   EXPECT_THAT(out, HasSubstr("has left and handed over all that it had: it may be stopped"));
   ASSERT_EQ(Apply({"-o", "json"}), kDone) << err;
-  EXPECT_EQ(out,
-            "{\"layout\":8,\"leavers\":[{\"id\":\"000000000000000a\",\"address\":\"\",\"state\":\"up\","
-            "\"hints_held\":12,\"handed_over\":true,\"given_up\":false,\"name\":\"\"}]}\n");
+  EXPECT_EQ(
+      out,
+      "{\"layout\":8,\"leavers\":[{\"id\":\"000000000000000a\",\"address\":\"\",\"state\":\"up\","
+      "\"hints_held\":12,\"handed_over\":true,\"refused_records\":0,\"given_up\":false,\"name\":\"\"}]}\n");
 }
 
 TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatIsDown) {

@@ -54,6 +54,17 @@ class Units(unittest.TestCase):
         """Of several filters the later one wins."""
         self.assertEqual(re.findall(r"^SystemCallFilter=(.*)", text_of("systemd", "gyred.service"), re.MULTILINE)[-1], "setpriority")
 
+    def test_a_node_that_has_left_is_not_restarted(self):
+        unit = text_of("systemd", "gyred.service")
+        code, = re.findall(r"^Environment=GYRE_NODE_FINAL_EXIT_CODE=(\d+)$", unit, re.MULTILINE)
+        self.assertEqual(re.findall(r"^RestartPreventExitStatus=(.*)", unit, re.MULTILINE), [f"2 {code}"])
+        self.assertNotIn(code, ("1", "2"))
+
+    def test_backups_have_a_writable_home(self):
+        unit = text_of("systemd", "gyre-backup.service")
+        state, = re.findall(r"^StateDirectory=(.*)", unit, re.MULTILINE)
+        self.assertIn(f"\nEnvironment=HOME=/var/lib/{state}\n", unit)
+
     def test_both_units_say_the_same(self):
         one = text_of("systemd", "gyred.service").splitlines()[1:]
         template = text_of("systemd", "gyred@.service").splitlines()[1:]
@@ -100,7 +111,7 @@ class DebianPackages(unittest.TestCase):
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
     def test_there_are_four(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-server", "libgyre-dev", "libgyre0.5"])
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-server", "libgyre-dev", "libgyre0.7"])
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
@@ -126,7 +137,7 @@ class DebianPackages(unittest.TestCase):
         self.assertIn('"/var/lib/gyre/node"', shown)
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
-                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.5", "lib/pkgconfig/gyre.pc",
+                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.7", "lib/pkgconfig/gyre.pc",
                      "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/proto/kv.proto",
                      "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)

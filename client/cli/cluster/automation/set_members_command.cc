@@ -164,7 +164,10 @@ class MemberSetting {
     added_.insert(plan.changes.add.begin(), plan.changes.add.end());
     removed_.insert(plan.changes.remove.begin(), plan.changes.remove.end());
     for (const auto& [old, by] : plan.changes.replace) replaced_[old] = by;
-    if (session_.json) return;
+    if (session_.json) {
+      for (const std::string& warning : plan.warnings) session_.Warn(warning);
+      return;
+    }
     PrintPlan(session_, plan);
     std::fflush(stdout);
   }
