@@ -1,6 +1,7 @@
 // Preloaded into a node, its wall clock is CLOCK_OFFSET_SECONDS off; what it counts by the monotonic clock is
 // not. With CLOCK_OFFSET_FILE, that file holds the seconds as a native 64-bit number, which a test may change
-// at any time.
+// at any time. With CLOCK_OFFSET_MONOTONIC set, the monotonic clocks move too, as if that time had passed.
+// The offset must then never fall.
 //
 // Not libfaketime: that asks the allocator for memory before it is ready, and jemalloc asks it for the time
 // before it is; and it leaves waits alone that end at a time of the wall clock. Nothing here allocates, and
@@ -16,6 +17,7 @@
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
+#include <unistd.h>
 
 namespace {
 
@@ -54,11 +56,17 @@ time_t Offset() {
   return offset;
 }
 
-// A time of this process as one of the machine. Times of the monotonic clock are small, and stay.
+bool MovesMonotonic() {
+  if (environ == nullptr) return false;  // The allocator asks before the C library has started.
+  static const bool moves = std::getenv("CLOCK_OFFSET_MONOTONIC") != nullptr;
+  return moves;
+}
+
+// A time of this process as one of the machine. Times of the monotonic clock are small.
 timespec ToMachine(timespec at) {
   constexpr time_t kWall = 1'000'000'000;
-  if (at.tv_sec > kWall) at.tv_sec -= Offset();
-  return at;
+  if (at.tv_sec > kWall || MovesMonotonic()) at.tv_sec -= Offset();
+  return at.tv_sec < 0 ? timespec{} : at;
 }
 
 // The kernel ends such a wait when the clock shows `until`, however it was stepped meanwhile. So this looks
@@ -78,13 +86,18 @@ long WaitForTimeOfDay(const long (&futex)[6], timespec until) {
 
 bool IsWall(clockid_t clock) { return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE; }
 
+bool IsMonotonic(clockid_t clock) {
+  return clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_MONOTONIC_RAW ||
+         clock == CLOCK_BOOTTIME;
+}
+
 }  // namespace
 
 extern "C" {
 
 int clock_gettime(clockid_t clock, timespec* now) noexcept {
   const long result = Call(SYS_clock_gettime, clock, reinterpret_cast<long>(now));
-  if (result == 0 && IsWall(clock)) now->tv_sec += Offset();
+  if (result == 0 && (IsWall(clock) || (IsMonotonic(clock) && MovesMonotonic()))) now->tv_sec += Offset();
   return static_cast<int>(result);
 }
 
@@ -109,6 +122,14 @@ int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, co
   return wait(condition, mutex, &machine);
 }
 
+int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t clock,
+                           const timespec* until) {
+  using Wait = int (*)(pthread_cond_t*, pthread_mutex_t*, clockid_t, const timespec*);
+  static const Wait wait = reinterpret_cast<Wait>(dlsym(RTLD_NEXT, "pthread_cond_clockwait"));
+  const timespec machine = ToMachine(*until);
+  return wait(condition, mutex, clock, &machine);
+}
+
 // Abseil's mutexes wait by the futex itself.
 long syscall(long number, ...) noexcept {
   va_list list;
@@ -118,6 +139,14 @@ long syscall(long number, ...) noexcept {
   va_end(list);
   if (number == SYS_futex && (arguments[1] & FUTEX_CLOCK_REALTIME) != 0 && arguments[3] != 0) {
     return WaitForTimeOfDay(arguments, *reinterpret_cast<const timespec*>(arguments[3]));
+  }
+  if (number == SYS_clock_gettime && MovesMonotonic())
+    return clock_gettime(static_cast<clockid_t>(arguments[0]), reinterpret_cast<timespec*>(arguments[1]));
+  timespec machine = {};
+  if (number == SYS_futex && (static_cast<int>(arguments[1]) & FUTEX_CMD_MASK) == FUTEX_WAIT_BITSET &&
+      arguments[3] != 0) {
+    machine = ToMachine(*reinterpret_cast<const timespec*>(arguments[3]));
+    arguments[3] = reinterpret_cast<long>(&machine);
   }
   return Call(number, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4], arguments[5]);
 }

@@ -52,7 +52,8 @@ class Repository:
 
     def must(self, command, *flags, cluster=None):
         result = self.run(command, *flags, cluster=cluster)
-        assert (result.code, result.stderr) == (0, ""), result
+        assert result.code == 0, result
+        assert all(json.loads(line).keys() <= {"warning", "note"} for line in result.stderr.splitlines()), result
         return json.loads(result.stdout)
 
     @contextlib.contextmanager

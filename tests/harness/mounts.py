@@ -48,6 +48,10 @@ class SmallDisks:
                 except OSError:
                     return
 
+    def resize(self, index: int, option: str) -> None:
+        """`option` is one of tmpfs, such as size=1G or nr_inodes=100."""
+        subprocess.run(["mount", "-o", f"remount,{option}", self.paths[index]], check=True)
+
     def free(self, index):
         os.remove(os.path.join(self.paths[index], "filler"))
 

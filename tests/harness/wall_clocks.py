@@ -38,6 +38,18 @@ class WallClock:
         self._file.close()
 
 
+class AllClocks(WallClock):
+    """Moves the monotonic clocks too, so that time seems to pass."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.environment["CLOCK_OFFSET_MONOTONIC"] = "1"
+        self.through.append("CLOCK_OFFSET_MONOTONIC=1")
+
+    def advance(self, seconds: int) -> None:
+        self._offset[0] += seconds
+
+
 def true_ms():
     return time.time() * 1000
 

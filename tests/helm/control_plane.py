@@ -11,6 +11,7 @@ from cluster import ENVIRONMENT, wait_until
 
 ADDRESS = "10.77.0.254"  # the bridge of network.py, where pods reach it
 PORT = 6443
+GATES = "MaxUnavailableStatefulSet=true"  # the default of newer releases
 CONTROLLERS = ("statefulset,job,cronjob,deployment,replicaset,disruption,serviceaccount,garbagecollector,namespace,"
                "endpointslice,persistentvolume-binder,pvc-protection,root-ca-cert-publisher")
 
@@ -38,10 +39,10 @@ class ControlPlane:
         self._start("kube-apiserver", etcd_servers="http://127.0.0.1:2379", bind_address=ADDRESS, advertise_address=ADDRESS,
                     secure_port=PORT, cert_dir=directory, token_auth_file=directory / "tokens.csv", authorization_mode="RBAC",
                     service_account_key_file=key, service_account_signing_key_file=key, service_account_issuer="https://test",
-                    service_cluster_ip_range="10.78.0.0/24", disable_admission_plugins="TaintNodesByCondition")
+                    service_cluster_ip_range="10.78.0.0/24", disable_admission_plugins="TaintNodesByCondition", feature_gates=GATES)
         wait_until("the API server answers", lambda: self._connect(certificate), 180)
         shared = {"kubeconfig": config, "secure_port": 0, "leader_elect": "false"}
-        self._start("kube-controller-manager", controllers=CONTROLLERS, root_ca_file=certificate, **shared)
+        self._start("kube-controller-manager", controllers=CONTROLLERS, root_ca_file=certificate, feature_gates=GATES, **shared)
         self._start("kube-scheduler", **shared)
         wait_until("the controllers run", lambda: self.get("/api/v1/namespaces/default/serviceaccounts/default"), 180)
         self.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {

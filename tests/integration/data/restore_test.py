@@ -1,12 +1,15 @@
 """What a restore counts and warns of: dry runs, prefixes, expired keys, interruptions, and a busy cluster."""
 
+import contextlib
+import json
 import pathlib
 import tempfile
 import unittest
 
 from backing_up import Repository, contents, load
 from cases import ClusterTest
-from cluster import Cluster
+from cluster import ENVIRONMENT, GYRE, Cluster, run
+from terminal import Terminal
 from wall_clocks import HOUR, WallClock, need_wall_clocks
 
 
@@ -24,6 +27,25 @@ class Restores(ClusterTest):
 
     def files(self):
         return {path: path.stat().st_mtime_ns for path in pathlib.Path(self.repository.location).rglob("*")}
+
+    def test_naming_a_keyspace_does_not_revert_all_others_in_silence(self):
+        self.node.put(b"order", b"unpaid")
+        self.repository.backup(self.cluster)
+        restore = [GYRE, "--endpoints", self.node.address, "-k", "carts", "cluster", "restore", self.repository.location, "--overwrite"]
+        for flags, answer, code, value in (([], "no", 1, b"paid"), ([], "yes", 0, b"unpaid"), (["--yes"], None, 0, b"unpaid")):
+            self.node.put(b"order", b"paid")
+            terminal = self.enterContext(contextlib.closing(Terminal([*restore, *flags], ENVIRONMENT)))
+            terminal.until("--only")
+            if answer:
+                terminal.until("Revert the keys of all keyspaces")
+                terminal.type(answer + "\n")
+            self.assertEqual((terminal.read()[1], self.node.values(b"order")), (code, [value]))
+
+        self.node.put(b"order", b"paid")
+        scripted = run([*restore, "-o", "json"])
+        self.assertEqual((scripted.code, self.node.values(b"order")), (0, [b"unpaid"]))
+        self.assertIn("use --only carts", json.loads(scripted.stderr)["warning"]["message"])
+        self.node.delete(b"order")
 
     def test_a_dry_run_changes_nothing_and_counts_as_the_restore_does(self):
         def state():

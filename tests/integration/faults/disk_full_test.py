@@ -169,12 +169,11 @@ class DiskFull(ClusterTest):
                 for _ in range(20):
                     self.assertIsNone(self.put_next(w=ALL)[0])
                 self.disks.fill(2)
-                # Through another node quorum writes go on; a put may go through the full one only to be refused.
-                refused = lambda: self.status(self.nodes[2].put, b"probe", VALUE)[0] is not None  # noqa: E731
+                refused = lambda: self.status(self.nodes[2].put, b"probe", VALUE, w=ALL)[0] is not None  # noqa: E731
                 wait_until("the full node notices", refused)
                 self.check_told(self.nodes[2])
                 for i in range(100):
-                    code, message = self.put_next(node=i % 2)
+                    code, message = self.put_next(node=i % 3)  # The full node forwards.
                     self.assertIsNone(code, message)
                 for node in range(3):
                     self.check_acknowledged(node)

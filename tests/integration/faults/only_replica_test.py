@@ -8,7 +8,7 @@ import unittest
 import grpc
 
 from cluster import GYRED, Cluster, admin_pb2, kv_pb2, run, wait_until
-from losing import advised, said, wait_status
+from losing import advised, said, wait_status, wipe_store
 from releases import needs_programs
 from rotting import RottingTest, flip, key_of, largest, store, value_of
 
@@ -104,6 +104,21 @@ class OnlyReplica(RottingTest):
         self.assert_exit(0, run([*gyred, "--accept-damage"]))
         self.cluster.start()
         self.check_serves_the_rest_and_restores()
+
+    def test_a_store_that_cannot_be_opened_is_not_promised_a_whole_refill(self):
+        self.begin(3)
+        self.sick.stop()
+        flip(glob.glob(store(self.sick, "store/MANIFEST-*"))[0], 0.1)
+        self.assert_exit(1, run([GYRED, "--config", self.sick.config]), "N = 1 have no other replica, so restore those from a backup")
+        wipe_store(self.sick)
+        self.sick.start()
+        self.assertIn("single", self.sick.wait_logged("bring them back from a backup"))
+        wait_status(self.cluster, "it advises accepting the loss", lambda now: advised(now) == ["accept-loss"])
+        said(self.cluster, "cluster", "accept-loss", "--yes")
+        wait_status(self.cluster, "it needs nothing more", lambda now: now["converged"] and not now["advice"])
+        self.assertLess(self.found("single"), KEYS)
+        said(self.cluster, "cluster", "restore", self.backup)
+        self.assertEqual(self.found("single"), KEYS)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import GYRED, Cluster, kv_pb2, run, wait_until
+from losing import kill_for_good, said
 from moving import change, id_of, wait_known
 
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
@@ -17,7 +18,7 @@ class Reset(ClusterTest):
         """Each test has a cluster of its own."""
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(4, {"node": {"reset_after_removal": True}}))
+        self.cluster = self.enterContext(Cluster(4, {"node": {"reset_after_removal": True, "final_exit_code": 3}}))
         *self.others, self.leaver = self.nodes = self.cluster.nodes
         self.old = id_of(self.leaver)
         self.data = pathlib.Path(self.leaver.data_dir)
@@ -86,6 +87,31 @@ class Reset(ClusterTest):
         self.leaver.kill()
         self.run_to_its_end()
         self.assert_holds(self.kept, "identity", "store", "store.kept-1")
+
+
+class FinalExitCode(unittest.TestCase):
+    """Without a reset. The tests above show that a node which resets still exits with 1, so that it is restarted."""
+
+    def test_a_node_that_no_restart_can_help_exits_with_it(self):
+        cluster = self.enterContext(Cluster(5, {"node": {"final_exit_code": 3}}))
+        kept, taken_over, _, given_up, removed = cluster.nodes
+        self.assertEqual(run([GYRED, "--config", kept.config]).code, 1, "its data directory is in use")
+
+        def check(node):
+            for _ in range(2):  # The first start learns the news, and the second remembers it.
+                node.start()
+                self.assertEqual(node.process.wait(60), 3, node.log_tail())
+                node.close()
+
+        change(cluster, "--remove", *kill_for_good(cluster, removed), nodes=[kept])
+        check(removed)
+        said(cluster, "cluster", "give-up", *kill_for_good(cluster, given_up), "--yes")
+        check(given_up)
+        kill_for_good(cluster, *cluster.nodes[1:3])
+        said(cluster, "cluster", "take-over", "--keep", kept.address, "--yes")
+        check(taken_over)
+        for node in (given_up, kept):
+            node.wait_logged("may hold the only copy of some writes")
 
 
 class Settings(unittest.TestCase):

@@ -61,6 +61,14 @@ class TakeOver(unittest.TestCase):
         delete_keys(kept, [b"k-1"])
         self.assertEqual(json.loads(said(cluster, "-o", "json", "cluster", "restore", "before"))["written"], 1)
 
+        # The kept node loses its disk. Its saved identity has the former id, and its seeds are the lost nodes.
+        kept.kill()
+        wipe_store(kept)
+        identity.write_bytes(former_identity)
+        kept.start()
+        kept.wait_ready(60)
+        self.assertEqual((keys_of(kept), status(cluster, nodes=[kept])["cluster"]), (keys, done["cluster"]))
+
     def start_lost_side(self, cluster, ignore_take_over):
         for node in cluster.nodes[1:]:
             node.close()
@@ -127,9 +135,11 @@ class TakeOver(unittest.TestCase):
         kept.kill()
         self.assertIn("UNAVAILABLE", side())
 
-        # Without a read quorum, the lost side first takes over itself.
+        # Without a read quorum, the export needs R = 1. The lost side can also take over itself.
         lost[0].put(b"cart", b"milk", keyspace="one")
         kill_for_good(cluster, lost[1])
+        self.assertEqual(gyre(cluster, "-k", "one", "export").code, 5)
+        self.assertEqual(json.loads(said(cluster, "-k", "one", "export", "-r", "one"))["value"], "milk")
         said(cluster, "cluster", "take-over", "--keep", lost[0].address, "--yes")
         said(cluster, "cluster", "repair", "--wait")
         said(cluster, "keyspace", "set", "one", "--r", "one")

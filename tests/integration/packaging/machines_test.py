@@ -50,6 +50,29 @@ class ThreeMachines(unittest.TestCase):
             self.play_setup(2, 3, 4, host=host)
         self.play_setup(5, 6, 7)
 
+    def turn_tls_off_and_on(self):
+        restart = sections("docs/operating/security.md")["Turn TLS on in an existing cluster"]
+        for host in NODES:
+            self.said(host, "sed -i.tls '/^ca = /,$c allow_insecure = true' /etc/gyre/gyred.toml")
+        self.play(*restart)
+        self.said("desk", "gyre profile remove prod")
+        self.said("desk", "export GYRE_ENDPOINTS=node-1:7400; gyre cluster status --wait && gyre -k carts put cart:9 tea")
+        for host in NODES:
+            self.said(host, "mv /etc/gyre/gyred.toml.tls /etc/gyre/gyred.toml")
+        self.play(*restart)
+        self.play_setup(5)
+        self.assert_all_replicas_have("cart:9", "tea")
+
+    def export_from_a_minority(self):
+        """The commands for nodes that return after a take-over. Only one of them runs, so that it has no quorum."""
+        for host in ("node-1", "node-2"):
+            self.said(host, "systemctl stop gyred")
+        self.play(*sections("docs/operating/recovery.md")["If the lost nodes return"])
+        self.assertIn('"milk"', self.said("desk", "cat lost-carts.jsonl"))
+        for host in ("node-1", "node-2"):
+            self.said(host, "systemctl start gyred")
+        self.said("desk", "gyre cluster status --wait")
+
     def cut_one_off(self):
         self.said("node-3", FIREWALL)
         wait_until("node-3 is down", lambda: "is down" in (self.hosts.directory / "node-1/gyred.log").read_text(), 60)
@@ -93,6 +116,8 @@ class ThreeMachines(unittest.TestCase):
         self.addCleanup(self.hosts.close)
         os.symlink(os.path.dirname(GYRED), self.hosts.directory / "desk/home/build")
         self.set_up_the_cluster()
+        self.turn_tls_off_and_on()
+        self.export_from_a_minority()
         self.cut_one_off()
         self.renew_certificates_and_replace_the_ca()
         self.replace_a_disk()

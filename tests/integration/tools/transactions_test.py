@@ -1,6 +1,7 @@
 """Transactions and streams of gyre-dynamodb: the manual's examples, a dead front, a restore, and the way back to 0.3.0."""
 
 import contextlib
+import json
 import os
 import re
 import sys
@@ -54,6 +55,21 @@ class Transactions(unittest.TestCase):
         wait_until("the stream has all changes", lambda: consumer.poll(front) or consumer.replay() == (by_id(items), 0))
         self.assertIn("savings: it has a new stream", self.mend("--new-streams"))
         self.assertEqual(len(self.client.must("ListStreams", TableName="savings")["Streams"]), 2)
+
+    def test_dropping_the_streams_warns_and_the_error_names_the_repair(self):
+        with Cluster(3) as cluster:
+            item = {"TableName": "orders", "Item": key(1)}
+            with Front(cluster) as front:
+                client = Unsigned(front.port)
+                open_accounts(client, "orders", 1, **STREAM)
+                dropped = cluster.cli("-o", "json", "keyspace", "drop", "dynamodb-streams")
+                self.assertEqual(dropped.code, 0, dropped)
+                self.assertIn("--mend-indexes --new-streams", json.loads(dropped.stderr)["warning"]["message"])
+                wait_until("a write names the repair", lambda: "--mend-indexes --new-streams" in str(client.ask("PutItem", **item)))
+            mended = run([PROGRAM, "--endpoints", cluster.endpoints(), "--mend-indexes", "--new-streams"])
+            self.assertEqual(mended.code, 0, mended)
+            with Front(cluster) as front:
+                Unsigned(front.port).must("PutItem", **item)
 
     def test_mending_says_how_to_remove_a_foreign_row(self):
         open_accounts(self.client, "foreign", 1)
