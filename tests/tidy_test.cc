@@ -53,7 +53,7 @@ const Floor kFloors[] = {
     {"server/lane/",
      {"server/lane/", "server/core/", "ring/", "storage/"},
      {"absl/", "pthread.h", "sys/resource.h"}},
-    {"proto/support/tls/", {"proto/support/tls/"}, {"absl/status/", "openssl/"}},
+    {"proto/support/tls/", {"proto/support/tls/"}, {"absl/status/", "openssl/", "unistd.h"}},
     {"proto/support/input/", {"proto/support/input/"}, {"absl/status/"}},
     {"proto/support/http/",
      {"proto/support/http/", "proto/support/accept_failures.h"},

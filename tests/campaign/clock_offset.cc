@@ -17,7 +17,6 @@
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
-#include <unistd.h>
 
 namespace {
 
@@ -57,7 +56,6 @@ time_t Offset() {
 }
 
 bool MovesMonotonic() {
-  if (environ == nullptr) return false;  // The allocator asks before the C library has started.
   static const bool moves = std::getenv("CLOCK_OFFSET_MONOTONIC") != nullptr;
   return moves;
 }

@@ -5,11 +5,20 @@
 // that section. All other exit handlers still run, and sanitizers and profilers report from them.
 #pragma once
 
+#include <unistd.h>
+
 #include "proto/support/tls/openssl_exit.h"
 
 namespace gyre {
 
-[[gnu::used,
-  gnu::section(".preinit_array")]] static void (*skip_openssl_cleanup)() = SkipOpenSslCleanupAtExit;
+// The C library has not set `environ` yet. OpenSSL's first allocation starts the allocator, which would then
+// miss its settings, such as MALLOC_CONF.
+inline void PreinitOpenSsl(int /*argc*/, char** /*argv*/, char** environment) {
+  if (environ == nullptr) environ = environment;
+  SkipOpenSslCleanupAtExit();
+}
+
+[[gnu::used, gnu::section(".preinit_array")]] static void (*preinit_openssl)(int, char**,
+                                                                             char**) = PreinitOpenSsl;
 
 }  // namespace gyre

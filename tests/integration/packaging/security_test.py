@@ -277,6 +277,11 @@ class Exiting(unittest.TestCase):
             self.assertIn("calling fini", result.stderr, program)
             self.assertIn("OpenSSL is usable", result.stderr, program)
 
+    def test_the_allocator_sees_the_environment_although_openssl_starts_it_early(self):
+        if b"jemalloc" not in run(["ldd", GYRED]).stdout:
+            self.skipTest("this build uses another allocator")
+        self.assertIn("jemalloc statistics", run([GYRED, "--version"], environment={"MALLOC_CONF": "stats_print:true"}).stderr)
+
 
 class Strangers(SecureTest):
     NODES = 1
