@@ -135,6 +135,7 @@ void Globals::Take(Session& session, bool asks) {
     throw CLI::ValidationError("--region", std::string(status.message()));
   session.region = region_.value;
   session.keyspace = keyspace_.value;
+  session.has_keyspace_option = keyspace_.option->count() > 0;
   session.wide = wide_;
   if (!timeout_.value.empty()) session.timeout = session.long_timeout = TimeoutOf(timeout_.value);
   if (ca_.value.empty() != certificate_.value.empty() || ca_.value.empty() != key_.value.empty())

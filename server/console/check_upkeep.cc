@@ -50,7 +50,9 @@ void CheckTombstones(Checkup& checkup) {
   const bool explained =
       checkup.rebalancing() ||
       !std::ranges::all_of(checkup.survey.status.leavers(), &v1::Leaver::handed_over) ||
-      !checkup.Where([](const v1::Node& node) { return node.member() && !IsReadable(node); }).empty();
+      !checkup
+           .Where([](const v1::Node& node) { return node.member() && !node.given_up() && !IsReadable(node); })
+           .empty();
   // Once such a cause has ended, the cut needs time to catch up.
   const int64_t unexplained_ms = explained ? 0 : std::min(stuck_ms, checkup.UndisturbedMs(checkup.asked()));
   const Nodes refusing = DisksThatBlockCollection(checkup);

@@ -115,8 +115,12 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
          {"gyre node compact --node " + node.id()}});
   }
 
-  // Deleting live keys would be the wrong remedy for space that is about to be freed.
-  const bool cleans_up = node.facts().dropping();
+  // Deleting live keys would be the wrong remedy for space that is about to be freed. But the cleanup waits
+  // for the rows' new replicas, so it may never end while one of those is impaired.
+  const auto blocks_cleanup = [&](const v1::Node& other) {
+    return other.id() != node.id() && other.member() && (!IsReadable(other) || RefusesWrites(other));
+  };
+  const bool cleans_up = node.facts().dropping() && checkup.Where(blocks_cleanup).empty();
   if (cleans_up) {
     finding.cause += " It still holds rows that have moved to other nodes.";
     finding.steps.push_back(

@@ -111,8 +111,8 @@ void ForgetRestoredContexts(const Session& session, const absl::StatusOr<backup:
 // Every command that reads or writes keys goes by -k, so an operator may expect that of a restore, too.
 // Returns false if the operator has declined.
 bool ConfirmAllKeyspaces(Session& session, const backup::RestoreOptions& options, bool sure) {
-  if (session.keyspace == "default" || !options.selection.only.empty() || !options.selection.table.empty())
-    return true;
+  const bool names_keyspace = session.has_keyspace_option || session.keyspace != "default";
+  if (!names_keyspace || !options.selection.only.empty() || !options.selection.table.empty()) return true;
   session.Warn("all keyspaces of the backup are restored, regardless of -k; to choose one, use --only " +
                session.keyspace);
   if (sure || !options.overwrite || options.dry_run || !SomebodyCanBeAsked() ||

@@ -35,6 +35,7 @@ struct Session {
   std::vector<std::string> endpoints;
   std::string region;  // as Options::region
   std::string keyspace;
+  bool has_keyspace_option = false;  // The command line has -k, perhaps with "default".
   std::chrono::milliseconds timeout{5000};
   // For calls that read many rows. A node of 0.2 would treat a deadline of a day or more as missing.
   std::chrono::milliseconds long_timeout = std::chrono::hours(12);

@@ -276,12 +276,12 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
   if (!plan.ok()) return session.FailUsage(path + ": " + std::string(plan.status().message()));
   // The file may be hours old, and the disks fuller by now. If planning fails, so will Apply.
   const absl::StatusOr<ClusterPlan> current = session.Admin().Plan(plan->changes);
-  const auto epoch = session.Admin().Apply(*plan, force);
-  if (!epoch.ok()) return session.Fail(epoch.status(), Effect::kWrite);
   if (current.ok() && !current->warnings.empty()) {
     if (session.terminal) session.ClusterStatus().IgnoreError();  // for the nodes' names
     for (const std::string& warning : current->warnings) session.Warn(warning);
   }
+  const auto epoch = session.Admin().Apply(*plan, force);
+  if (!epoch.ok()) return session.Fail(epoch.status(), Effect::kWrite);
   absl::StatusOr<std::vector<Leaver>> leavers = std::vector<Leaver>();
   if (wait) {
     std::vector<std::string> leaving = plan->changes.remove;

@@ -148,6 +148,9 @@ void Import::Finish(const absl::Status& ended, const Json& remarks) {
   }
   if (ended.ok() && expired_ > 0 && imported_ + failures_.count() == 0)
     session_.Warn("nothing was imported, because all rows have expired; check their expires_at");
+}
+
+void Import::ReportEarlyEnd(const absl::Status& ended) {
   if (!ended.ok()) failures_.End(absl::IsInvalidArgument(ended) ? kUsage : kOtherFailure, ended);
 }
 

@@ -50,8 +50,10 @@ class Import {
   // Whether the cluster took nothing for so long that more is of no use.
   bool hopeless() const;
   void Show(uint64_t done, uint64_t total) { progress_.Show("importing", done, total); }
-  // Waits for all answers, and prints the result, and what ended the import early if anything did.
+  // Waits for all answers, and prints the result. `ended` is what ended the import early, if anything did.
   void Finish(const absl::Status& ended, const Json& remarks);
+  // Prints that error, if it is one.
+  void ReportEarlyEnd(const absl::Status& ended);
 
  private:
   struct Work;

@@ -62,6 +62,7 @@ class Importing {
     if (place_) EndOnInterrupt();
     status = AddAll(import);
     import.Finish(status, remarks_.AsJson(rows_));
+    if (!session_.json) import.ReportEarlyEnd(status);
     remarks_.Tell(session_, rows_, flags_.form);
     if (status.ok() && is_empty_) session_.Warn(input_.name() + " has no rows");
     if (before_.rejects_bytes > 0)
@@ -74,6 +75,7 @@ class Importing {
     rejects_kept_ = import.CheckRejects().ok();
     End(import, /*may_go_on=*/!rejects_kept_ || absl::IsUnavailable(status) || absl::IsCancelled(status) ||
                     (rejects_ == nullptr && import.missed()));
+    if (session_.json) import.ReportEarlyEnd(status);   // Programs find the error in the last line.
     if (absl::IsCancelled(status)) std::raise(SIGINT);  // the handler is used up: this ends it as ever
   }
 

@@ -51,7 +51,7 @@ std::vector<std::string> WarningsAboutSpace(const std::vector<Plan::Move>& moves
                        " and needs a reserve of " + InMebibytes(reserve) + ", but has " +
                        InMebibytes(*said.free_bytes) +
                        " free. It would refuse puts, and the rebalance may stall. Enlarge its disk or delete "
-                       "data first");
+                       "data first. Once the plan is applied, gyre cluster moves abort undoes it");
   }
   return warnings;
 }

@@ -31,7 +31,7 @@ class Restores(ClusterTest):
     def test_naming_a_keyspace_does_not_revert_all_others_in_silence(self):
         self.node.put(b"order", b"unpaid")
         self.repository.backup(self.cluster)
-        restore = [GYRE, "--endpoints", self.node.address, "-k", "carts", "cluster", "restore", self.repository.location, "--overwrite"]
+        restore = [GYRE, "--endpoints", self.node.address, "-k", "default", "cluster", "restore", self.repository.location, "--overwrite"]
         for flags, answer, code, value in (([], "no", 1, b"paid"), ([], "yes", 0, b"unpaid"), (["--yes"], None, 0, b"unpaid")):
             self.node.put(b"order", b"paid")
             terminal = self.enterContext(contextlib.closing(Terminal([*restore, *flags], ENVIRONMENT)))
@@ -44,7 +44,7 @@ class Restores(ClusterTest):
         self.node.put(b"order", b"paid")
         scripted = run([*restore, "-o", "json"])
         self.assertEqual((scripted.code, self.node.values(b"order")), (0, [b"unpaid"]))
-        self.assertIn("use --only carts", json.loads(scripted.stderr)["warning"]["message"])
+        self.assertIn("use --only default", json.loads(scripted.stderr)["warning"]["message"])
         self.node.delete(b"order")
 
     def test_a_dry_run_changes_nothing_and_counts_as_the_restore_does(self):

@@ -38,10 +38,11 @@ class MuchLater(unittest.TestCase):
         cluster.wait_connected(others)
         wait_collected(cluster)
 
-        leaver.start()
-        self.assertEqual(leaver.process.wait(60), 1)
-        leaver.close()
-        self.assertRegex(leaver.log_tail(2), r"could not hand over all \(\d+ records were not taken")
+        for _ in range(2):  # It remembers that at its next start.
+            leaver.start()
+            self.assertEqual(leaver.process.wait(60), 1)
+            leaver.close()
+            self.assertRegex(leaver.log_tail(1), r"could not hand over all \(\d+ records were not taken.* may hold the only copy")
         self.assertNotIn("handed over all", leaver.log())
         self.assertEqual(others[0].scan(), [])
 

@@ -156,7 +156,9 @@ class Import(Bulk):
     def test_goes_on_while_a_replica_is_down(self):
         source = self.path("down.csv", b"key,value\n" + b"".join(b"w%d,%d\n" % (i, i) for i in range(100)))
         self.cluster.kill_all()
-        self.assert_exit(5, self.cluster.cli("--timeout", "200ms", "import", source), "--resume continues")
+        failed = self.cluster.cli("--timeout", "200ms", "-o", "json", "import", source)
+        self.assert_exit(5, failed, "--resume continues")
+        self.assertEqual(json.loads(failed.stderr.splitlines()[-1])["error"]["code"], "UNAVAILABLE")
         for node in self.nodes[:2]:
             node.start()
         self.cluster.wait_connected(self.nodes[:2])

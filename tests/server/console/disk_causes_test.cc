@@ -79,6 +79,9 @@ TEST_F(DiskCauses, RowsThatHaveMovedAwayAreNoReasonToDeleteKeys) {
   cluster.facts(2).set_dropping(true);
   Expect("It still holds rows that have moved to other nodes. The rest is live data.",
          {"gyre cluster moves"});
+  cluster.Kill(3);
+  Expect("The store holds live data.",
+         {"gyre -k KEYSPACE delete --prefix PREFIX", "gyre keyspace drop KEYSPACE"});
 }
 
 TEST_F(DiskCauses, ARebalanceThatAddsDataCanBeAborted) {

@@ -215,6 +215,14 @@ TEST(Health, TheConsequencesOfAnOutageAreNoFurtherFaults) {
   }
 }
 
+TEST(Health, AMemberThatWasDeclaredDeadExplainsNoStalledCut) {
+  MadeUpCluster cluster(4);
+  cluster.Kill(4);
+  cluster.node(4).set_given_up(true);
+  cluster.status.mutable_stable_cut()->set_lag_ms(300'000);
+  EXPECT_THAT(Gist(cluster), testing::HasSubstr(" tombstones"));
+}
+
 TEST(Health, TheClockCheckAfterALongStopIsRoutine) {
   for (const auto kind : {v1::CutBlocker::ROUTINE, v1::CutBlocker::UNTOLD}) {
     MadeUpCluster cluster(3);

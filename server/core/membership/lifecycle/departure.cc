@@ -9,6 +9,10 @@ namespace gyre {
 namespace {
 
 constexpr Micros kTellAllFor = Seconds(5);  // that nothing is left to be waited for
+constexpr char kMayHoldOnlyCopy[] =
+    "Its data directory may hold the only copy of some writes. Once you no longer need it, remove it, "
+    "identity "
+    "included, to start as a new node";
 
 std::string RefusedRecords(uint64_t count) {
   return std::to_string(count) +
@@ -19,10 +23,15 @@ std::string RefusedRecords(uint64_t count) {
 }  // namespace
 
 absl::Status Departure::Load(const Persisted& persisted) {
-  return LoadOne(persisted, "left", DecodeRound, [&](uint64_t left_at) {
+  absl::Status status = LoadOne(persisted, "left", DecodeRound, [&](uint64_t left_at) {
     handed_over_ = true;
     return left_at <= known_.epoch();
   });
+  status.Update(LoadOne(persisted, "refused", DecodeRound, [&](uint64_t count) {
+    refused_records_ = count;
+    return true;
+  }));
+  return status;
 }
 
 // Where nothing moves there is no layout before in which it could take part while it leaves.
@@ -64,17 +73,20 @@ bool Departure::Notice(Now now, MembershipOutbox& out) {
     if (votes || !known_.moves.LaneIsDone(known_.lane)) return false;
     handed_over_ = true;
     ends_at_ = now.steady + kTellAllFor;
+    refused_records_ = known_.lane.too_old;
+    if (refused_records_ > 0)
+      out.persists.push_back({MembershipKey("refused"), EncodeRound(refused_records_)});
     out.persists.push_back({MembershipKey("left"), EncodeRound(known_.epoch())});
     return true;
   }
   if (!others_know_ && now.steady < ends_at_) return false;
   removal_said_ = true;
   if (left_in_order_) {
-    if (known_.lane.too_old == 0) {
+    if (refused_records_ == 0) {
       out.log.push_back("This node has left the cluster and handed over all it had: it may be stopped.");
     } else {
       out.warnings.push_back("This node has left the cluster and may be stopped, but " +
-                             RefusedRecords(known_.lane.too_old) + ".");
+                             RefusedRecords(refused_records_) + ".");
     }
   } else {
     out.removed = removed();
@@ -86,18 +98,21 @@ std::string Departure::removed() const {
   if (known_.layouts().GaveUp(known_.self())) {
     return "this node (" + ToString(known_.self()) + ") was given up, as the layout of epoch " +
            std::to_string(known_.epoch()) +
-           " says, and never joins again: its rows may be older than deletes that the others have forgotten. "
-           "Its data directory may hold the only copy of some writes. Once you no longer need it, remove it, "
-           "identity included, to start as a new node";
+           " says, and never joins again: its rows may be older than deletes that the others have "
+           "forgotten. " +
+           kMayHoldOnlyCopy;
   }
   if (!handed_over_ || !known_.HasLeft(known_.self())) return "";
-  const std::string outcome = known_.lane.too_old == 0
-                                  ? "has handed over what only it had"
-                                  : "could not hand over all (" + RefusedRecords(known_.lane.too_old) + ")";
-  return "this node (" + ToString(known_.self()) + ") was removed from the cluster, as the layout of epoch " +
-         std::to_string(known_.epoch()) + " says, " + outcome +
-         ", and never joins again; remove its data directory, "
-         "identity included, to start as a new node";
+  const std::string removed = "this node (" + ToString(known_.self()) +
+                              ") was removed from the cluster, as the layout of epoch " +
+                              std::to_string(known_.epoch()) + " says, ";
+  if (refused_records_ > 0) {
+    return removed + "could not hand over all (" + RefusedRecords(refused_records_) +
+           "), and never joins again. " + kMayHoldOnlyCopy;
+  }
+  return removed +
+         "has handed over what only it had, and never joins again; remove its data directory, identity "
+         "included, to start as a new node";
 }
 
 }  // namespace gyre

@@ -37,8 +37,9 @@ class Departure {
   bool left_in_order_ = false;  // in this life it was a member of the layout before one that it leaves with
   bool late_said_ = false;      // that it was not
   bool handed_over_ = false;
-  bool others_know_ = false;  // a member has said that this node has handed over all
-  Micros ends_at_;            // whether one has or not
+  uint64_t refused_records_ = 0;  // during that hand-over, as too old
+  bool others_know_ = false;      // a member has said that this node has handed over all
+  Micros ends_at_;                // whether one has or not
   bool removal_said_ = false;
 };
 
