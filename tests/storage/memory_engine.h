@@ -18,7 +18,7 @@
 
 namespace gyre {
 
-class MemoryEngine final : public Engine {
+class MemoryEngine : public Engine {
  public:
   struct Options {
     // Batches whose notes are kept for ReplayNotes; older ones make a gap. At least 1.
