@@ -33,9 +33,9 @@ gyre_folder(balance   ring/balance          NEEDS gyre_ring)
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
 gyre_folder(files     storage/files)
-gyre_folder(storage   storage               WITH rescue rocks rocks/compaction rocks/salvage
+gyre_folder(storage   storage               WITH counts merkle rescue rocks rocks/compaction rocks/salvage store
                                             NEEDS gyre_format gyre_files absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
-                                                  PkgConfig::isal)
+                                                  absl::strings PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
 gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl::flat_hash_map absl::flat_hash_set absl::strings)

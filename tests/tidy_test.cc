@@ -70,7 +70,7 @@ const Floor kFloors[] = {
     {"server/rpc/",
      {"server/rpc/", "server/entry/", "server/security/", "server/lane/", "server/core/", "ring/",
       "storage/causal/", "storage/format/", "storage/engine.h",
-      "storage/moment_sums.h",  // a backup reads a snapshot
+      "storage/store/moment_sums.h",  // a backup reads a snapshot
       "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "netdb.h", "netinet/", "poll.h", "sys/",
       "unistd.h"}},
@@ -522,11 +522,11 @@ TEST_F(TidyTest, TheRootHoldsNothingElse) {
 TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckIncludes({"storage/bad.cc", "#include \"server/core/node.h\"\n"}),
               ElementsAre("storage/bad.cc:1: storage/ must not include server/core/node.h"));
-  EXPECT_THAT(CheckIncludes({"storage/store.cc", "#include <vector>\n#include <rocksdb/db.h>\n"}),
-              ElementsAre("storage/store.cc:2: storage/ must not include rocksdb/db.h"));
+  EXPECT_THAT(CheckIncludes({"storage/store/store.cc", "#include <vector>\n#include <rocksdb/db.h>\n"}),
+              ElementsAre("storage/store/store.cc:2: storage/ must not include rocksdb/db.h"));
   EXPECT_THAT(CheckIncludes({"storage/rocks/rocks_engine.cc", "#include <rocksdb/db.h>\n"}), IsEmpty());
-  EXPECT_THAT(CheckIncludes({"server/core/node.cc", "#include \"storage/store.h\"\n"}),
-              ElementsAre("server/core/node.cc:1: server/core/ must not include storage/store.h"));
+  EXPECT_THAT(CheckIncludes({"server/core/node.cc", "#include \"storage/store/store.h\"\n"}),
+              ElementsAre("server/core/node.cc:1: server/core/ must not include storage/store/store.h"));
   EXPECT_THAT(
       CheckIncludes({"server/core/replica/a.h", "#include \"server/core/repair/handoff.h\"\n"}),
       ElementsAre(

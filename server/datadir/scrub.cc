@@ -14,10 +14,8 @@ constexpr uint64_t kScrubRowsPerStep = 1000;  // commits wait for some milliseco
 
 }  // namespace
 
-Scrub::Scrub(const ScrubbedStore& store, const ScrubPlace& from) : store_(store), place_(from) {
-  verifying_.keyspace = from.keyspace;
-  verifying_.leaf = from.leaf;
-}
+Scrub::Scrub(const ScrubbedStore& store, const ScrubPlace& from)
+    : store_(store), place_(from), verifier_(from.keyspace, from.leaf) {}
 
 absl::Status Scrub::Run(Pace pace) {
   if (place_.last_file == 0) {
@@ -27,7 +25,7 @@ absl::Status Scrub::Run(Pace pace) {
 }
 
 absl::Status Scrub::RecountLeaf(Pace pace) {
-  verifying_.begun = true;  // or it would look for all keyspaces first
+  if (verifier_.needs_listing()) verifier_.OnKeyspacesListed(absl::OkStatus());  // One leaf needs no listing.
   return Recount(pace, /*one_leaf=*/true);
 }
 
@@ -42,35 +40,37 @@ absl::Status Scrub::Recount(Pace pace, bool one_leaf) {
     if (!status.ok()) break;
     // A corrected sum makes anti-entropy fetch lost rows, but also spread deleted ones that are back. A
     // rebuild heals both, so it goes first if it can.
-    verifying_.corrects = !store_.damage.obstacle().empty();
+    const auto wrong_sums =
+        store_.damage.obstacle().empty() ? Verifier::WrongSums::kOnlyCount : Verifier::WrongSums::kCorrect;
     const uint64_t differences = found().differences;
-    status = store_.disk.Run([&](Store& store) { more = store.VerifySome(verifying_, kScrubRowsPerStep); });
-    if (found().differences > differences) ReportDifference();
-    if (first_error().ok() || one_leaf) place_ = {verifying_.keyspace, verifying_.leaf};
-    status.Update(pace(std::exchange(verifying_.cost, 0) * kRowCostMin));
+    status = store_.disk.Run(
+        [&](Store& store) { more = store.VerifySome(verifier_, kScrubRowsPerStep, wrong_sums); });
+    if (found().differences > differences) ReportDifference(wrong_sums);
+    if (first_error().ok() || one_leaf) place_ = {verifier_.keyspace(), verifier_.leaf()};
+    status.Update(pace(verifier_.TakeCost() * kRowCostMin));
   }
-  if (more) store_.disk.Run([&](Store& store) { store.AbandonVerifying(verifying_); }).IgnoreError();
+  if (more) store_.disk.Run([&](Store& store) { store.AbandonVerifying(verifier_); }).IgnoreError();
   return first_error().ok() ? status : first_error();
 }
 
 // Into the page cache, so that this thread waits for the disk, and not the commit thread.
 void Scrub::ReadAhead() {
-  if (verifying_.ahead.begin.empty()) return;
+  if (verifier_.ahead().begin.empty()) return;
   uint64_t cost = 0;
   const auto count = [&](std::string_view, std::string_view record) {
     cost += CostOfRow(record);
     return cost < 2 * kScrubRowsPerStep;  // a step tries to end its leaf
   };
-  store_.engine.Scan(Table::kRows, verifying_.ahead, count).IgnoreError();  // the step meets it again
+  store_.engine.Scan(Table::kRows, verifier_.ahead(), count).IgnoreError();  // the step meets it again
 }
 
 // No checksum tells which file is wrong, so a survey would be in vain.
-void Scrub::ReportDifference() {
-  if (!verifying_.corrects) store_.damage.LeftWrongSums();
+void Scrub::ReportDifference(Verifier::WrongSums wrong_sums) {
+  if (wrong_sums == Verifier::WrongSums::kOnlyCount) store_.damage.LeftWrongSums();
   store_.damage.Surveyed({.must_copy = true});
   store_.damage.Met(absl::DataLossError(
       "the store in " + store_.directory + " is damaged: rows of the keyspace with the id " +
-      std::to_string(verifying_.keyspace) +
+      std::to_string(verifier_.keyspace()) +
       " do not match their Merkle hashes, and have to be compared with other replicas"));
 }
 

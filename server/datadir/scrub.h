@@ -37,19 +37,19 @@ class Scrub {
 
   // So far; `pace` may ask.
   const ScrubPlace& place() const { return place_; }
-  const Store::Verification& found() const { return verifying_.found; }
+  const Verifier::Findings& found() const { return verifier_.findings(); }
   // A recount goes on behind an error, to mark all leaves that anti-entropy has to skip.
-  const absl::Status& first_error() const { return verifying_.first_error; }
+  const absl::Status& first_error() const { return verifier_.first_error(); }
 
  private:
   absl::Status Recount(Pace pace, bool one_leaf);
   void ReadAhead();
-  void ReportDifference();
+  void ReportDifference(Verifier::WrongSums wrong_sums);
   absl::Status ReadFiles(Pace pace);
 
   const ScrubbedStore& store_;
   ScrubPlace place_;
-  Store::Verifying verifying_;
+  Verifier verifier_;
 };
 
 }  // namespace gyre

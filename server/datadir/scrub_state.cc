@@ -6,7 +6,7 @@
 
 #include "storage/files/replace.h"
 #include "storage/format/bytes.h"
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 namespace gyre {
 namespace {

@@ -94,7 +94,7 @@ void Scrubber::Loop() {
 // Damage takes this node out of service, and with it whoever still waits. So the caller hears of it at once,
 // and in the place of "shutting down".
 void Scrubber::Answer(Request& request) {
-  const auto tell = [&](absl::StatusOr<Store::Verification> answer) {
+  const auto tell = [&](absl::StatusOr<Verifier::Findings> answer) {
     if (request.done) std::exchange(request.done, nullptr)(std::move(answer));
   };
   Scrub scrub(store_, {});

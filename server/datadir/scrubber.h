@@ -23,7 +23,7 @@ class Scrubber {
     std::function<uint64_t(uint64_t cost)> spend;
     absl::Duration looks_every = absl::Seconds(1);  // whether there is a reason to scrub
   };
-  using Done = std::function<void(absl::StatusOr<Store::Verification>)>;
+  using Done = std::function<void(absl::StatusOr<Verifier::Findings>)>;
   static constexpr size_t kWaitingMax = 64;
 
   // `clock` must outlive this.

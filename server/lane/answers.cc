@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "storage/counts/partition_census.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
-#include "storage/partition_census.h"
 #include "storage/rescue/damage.h"
 
 namespace gyre {
@@ -104,8 +104,7 @@ BegunSums BeginSums(Store& store, SumRequest request) {
   BegunSums begun = {.read = {.request = std::move(request)}};
   std::vector<std::optional<RowHash>>& sums = begun.read.sums;
   for (const peer::Slice& slice : begun.read.request.slices) {
-    absl::StatusOr<Store::RangeSum> sum =
-        store.SumWithoutEdges(slice.keyspace, slice.begin.value, slice.end.value);
+    absl::StatusOr<RangeSum> sum = store.SumWithoutEdges(slice.keyspace, slice.begin.value, slice.end.value);
     sums.push_back(sum.ok() ? std::optional(sum->inner) : std::nullopt);
     if (!sum.ok()) continue;
     for (KeyRange& edge : sum->edges) begun.unread.emplace_back(sums.size() - 1, std::move(edge));

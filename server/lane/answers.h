@@ -4,7 +4,7 @@
 #include "server/core/message/message.h"
 #include "server/core/node_config.h"
 #include "server/lane/runtime.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 

@@ -39,7 +39,7 @@ CommitThread::CommitThread(Store& store, Options options, LaneInbox& lane)
       thread_([this] { Loop(); }) {}
 
 void CommitThread::TellFullPartitions() {
-  if (auto floors = store_.TakeFullPartitions()) lane_.Push(FullPartitions{*std::move(floors)});
+  if (auto floors = store_.counts().TakeFullPartitions()) lane_.Push(FullPartitions{*std::move(floors)});
 }
 
 void CommitThread::ReadPage(PageRequest request) {
@@ -95,7 +95,7 @@ void CommitThread::CommitNow(Batch batch) {
     batch.rows[i].after = std::move(rows[i].after);
   }
   for (const RowCommit& row : batch.rows) rows_since_step_ += row.after ? CostOfRow(*row.after) : 1;
-  recounting_ = recounting_ || store_.CountsPartitions();
+  recounting_ = recounting_ || store_.counts().CountsPartitions();
   TellFullPartitions();
   const LaneInbox::BorrowedTurn turn = lane_.Borrow(rows.size(), bytes);
   lane_.Push(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts,
@@ -171,8 +171,8 @@ void CommitThread::Background() {
   const uint64_t watch_after = std::clamp(free_bytes_ / 32, kWatchAfterBytes / 16, kWatchAfterBytes);
   if (now >= watch_at_ || bytes_since_watch_ > watch_after) {
     WatchDisk();
-    store_.PassTime((options_.clock != nullptr ? *options_.clock : clock_).Read().wall_ms);
-    std::vector<LargePartition> largest = store_.LargestPartitions();
+    store_.counts().PassTime((options_.clock != nullptr ? *options_.clock : clock_).Read().wall_ms);
+    std::vector<LargePartition> largest = store_.counts().LargestPartitions();
     const absl::MutexLock lock(&health_mutex_);
     largest_partitions_ = std::move(largest);
   }

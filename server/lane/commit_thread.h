@@ -27,7 +27,7 @@
 #include "server/lane/pulse.h"
 #include "server/lane/readers.h"
 #include "server/lane/runtime.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 
@@ -88,9 +88,9 @@ class CommitThread : public Disk {
   uint64_t batches() const { return batches_.load(std::memory_order_relaxed); }
   uint64_t rows() const { return rows_.load(std::memory_order_relaxed); }
   uint64_t collectible() const { return store_.collectible(); }
-  std::map<uint32_t, RowTotals> totals() const { return store_.totals(); }
-  bool totals_are_exact() const { return store_.totals_are_exact(); }
-  bool never_held(uint32_t keyspace) const { return store_.never_held(keyspace); }
+  std::map<uint32_t, RowTotals> totals() const { return store_.counts().totals(); }
+  bool totals_are_exact() const { return store_.counts().totals_are_exact(); }
+  bool never_held(uint32_t keyspace) const { return store_.counts().never_held(keyspace); }
   uint64_t failures() const { return failures_.load(std::memory_order_relaxed); }
   // Of the store's file system, a second ago.
   uint64_t free_bytes() const { return free_bytes_; }

@@ -27,7 +27,7 @@
 #include "server/lane/lane_inbox.h"
 #include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 

@@ -11,7 +11,7 @@
 #include "server/core/base/time.h"
 #include "server/entry/hot_keys.h"
 #include "server/observe/metrics.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 

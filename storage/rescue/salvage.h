@@ -9,7 +9,7 @@
 
 #include "storage/engine.h"
 #include "storage/rescue/remains.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 

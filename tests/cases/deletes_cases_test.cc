@@ -161,7 +161,7 @@ TEST(CasesA, Case3_WhatWasDeletedStaysSoOverFlushesCompactionsAndRestarts) {
           ASSERT_EQ(*found, *expected) << "seed " << seed << " step " << step;
         }
       }
-      ASSERT_EQ(store->Verify()->differences, 0u);
+      ASSERT_EQ(VerifyAll(*store)->differences, 0u);
     }
   }
 }

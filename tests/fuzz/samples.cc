@@ -17,7 +17,7 @@
 #include "storage/format/context_codec.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
-#include "storage/sums_codec.h"
+#include "storage/merkle/sums_codec.h"
 
 namespace gyre::fuzz {
 namespace {

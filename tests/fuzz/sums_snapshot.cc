@@ -1,5 +1,5 @@
 // Snapshots of Merkle sums: one encoding each.
-#include "storage/sums_codec.h"
+#include "storage/merkle/sums_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

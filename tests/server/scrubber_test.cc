@@ -43,8 +43,8 @@ class Scrubs : public testing::Test, public Clock {
         Scrubber::Options{.interval_ms = kWeekMs, .spend = spend, .looks_every = absl::Milliseconds(250)});
     scrubber_->Start();
   }
-  absl::StatusOr<Store::Verification> Verify() {
-    const auto answer = std::make_shared<std::promise<absl::StatusOr<Store::Verification>>>();
+  absl::StatusOr<Verifier::Findings> Verify() {
+    const auto answer = std::make_shared<std::promise<absl::StatusOr<Verifier::Findings>>>();
     scrubber_->Verify([answer](auto found) { answer->set_value(std::move(found)); }, absl::OkStatus);
     return answer->get_future().get();
   }
@@ -253,7 +253,7 @@ TEST_F(Scrubs, VerificationsAtTheSameTimeEachReadAllRowsOnce) {
   std::vector<std::string> results(4);
   absl::BlockingCounter running(4);
   for (size_t i = 0; i < results.size(); ++i) {
-    const auto done = [&, i](const absl::StatusOr<Store::Verification>& found) {
+    const auto done = [&, i](const absl::StatusOr<Verifier::Findings>& found) {
       results[i] = found.ok() ? std::to_string(found->rows) : std::string(found.status().message());
       running.DecrementCount();
     };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "storage/format/record_codec.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/worlds.h"
 
 namespace gyre {
@@ -123,7 +124,7 @@ class ExpectedStore {
 
     const size_t in_doubt = ExpectExactOrInDoubt(store, kExpectedKeyspaces);
     RecountAll(store);
-    const absl::StatusOr<Store::Verification> verification = store.Verify();  // also what was unreadable
+    const absl::StatusOr<Verifier::Findings> verification = VerifyAll(store);  // also what was unreadable
     EXPECT_TRUE(verification.ok()) << verification.status();
     EXPECT_EQ(verification.ok() ? verification->differences : 0, 0u);
     EXPECT_EQ(ExpectExactOrInDoubt(store, kExpectedKeyspaces), 0u);
@@ -162,7 +163,7 @@ class ExpectedStore {
       expected[parts.keyspace].rows += 1;
       expected[parts.keyspace].bytes += key.size() + record.size();
     }
-    std::map<uint32_t, RowTotals> totals = store.totals();
+    std::map<uint32_t, RowTotals> totals = store.counts().totals();
     for (uint32_t keyspace = 0; keyspace < kExpectedKeyspaces; ++keyspace) {
       EXPECT_EQ(totals[keyspace].rows, expected[keyspace].rows) << "keyspace " << keyspace;
       EXPECT_EQ(totals[keyspace].bytes, expected[keyspace].bytes) << "keyspace " << keyspace;

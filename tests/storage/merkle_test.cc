@@ -1,5 +1,5 @@
 // The tree's sums are those of its leaves, over any run of them, and doubt is never summed.
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 #include <gtest/gtest.h>
 #include <random>

@@ -1,5 +1,5 @@
 // Blocks of a Merkle leaf: exact whatever is committed meanwhile, cut alike by replicas, and read once.
-#include "storage/row_blocks.h"
+#include "storage/merkle/row_blocks.h"
 
 #include <atomic>
 #include <gtest/gtest.h>
@@ -7,7 +7,8 @@
 #include <thread>
 
 #include "storage/format/row_key.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/memory_engine.h"
 
 namespace gyre {
@@ -144,7 +145,7 @@ TEST_F(RowBlocksTest, WhatDoesNotFitIntoMemoryIsReadAgain) {
 
 TEST_F(RowBlocksTest, ADroppedKeyspaceHasNoneAndASpanOfTwoLeavesIsRefused) {
   CutAll(store_.blocks());
-  ASSERT_TRUE(store_.DropKeyspace(1).ok());
+  ASSERT_TRUE(DropAll(store_, 1).ok());
   ExpectExact(store_.blocks(), all_);
   uint64_t budget = kPlenty;
   const KeyRange wide = {all_.begin, RowKeyCeiling(1, uint64_t{1} << 48)};

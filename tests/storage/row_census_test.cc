@@ -1,8 +1,9 @@
 // Rows are counted exactly while they are few, closely while they are many, and kept by every commit.
-#include "storage/row_census.h"
+#include "storage/counts/row_census.h"
 
 #include <gtest/gtest.h>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/worlds.h"
 
 namespace gyre {
@@ -51,59 +52,59 @@ TEST_F(CensusTest, AStepMakesFewSeeks) {
   int steps = 1;
   while (store_->RecountSome(2000)) ++steps;
   EXPECT_GE(steps, 1000 / 32);
-  EXPECT_EQ(store_->totals().at(1), Real());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
 }
 
 TEST_F(CensusTest, FollowsEveryCommit) {
-  EXPECT_TRUE(store_->totals().empty());
+  EXPECT_TRUE(store_->counts().totals().empty());
   Fill(100, 50);
-  EXPECT_EQ(store_->totals().at(1), Real());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
   const auto some = Contents(engine_, Table::kRows);
   const std::string key = some.begin()->first;
   const RecordBytes was = Bytes(some.begin()->second), is = Bytes("another");
   const RowWrite writes[] = {{key, was, is}, {key, is, nullptr}, {key, nullptr, is}};
   ASSERT_TRUE(store_->Commit(writes, {}, Durability::kDisk).ok());
-  EXPECT_EQ(store_->totals().at(1), Real());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
   const RowWrite erase = {key, is, nullptr};
   ASSERT_TRUE(store_->Commit({&erase, 1}, {}, Durability::kDisk).ok());
-  EXPECT_EQ(store_->totals().at(1).rows, 99u);
+  EXPECT_EQ(store_->counts().totals().at(1).rows, 99u);
   engine_.FailNextWrite(absl::UnavailableError("no"), MemoryEngine::FailedBatch{});
   const RowWrite failing = {key, nullptr, is};
   EXPECT_FALSE(store_->Commit({&failing, 1}, {}, Durability::kDisk).ok());
-  EXPECT_EQ(store_->totals().at(1), Real());
-  ASSERT_TRUE(store_->DropKeyspace(1).ok());
-  EXPECT_TRUE(store_->totals().empty());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
+  ASSERT_TRUE(DropAll(*store_, 1).ok());
+  EXPECT_TRUE(store_->counts().totals().empty());
 }
 
 TEST_F(CensusTest, CountsFewExactlyAfterARestart) {
   Fill(5000, 50);
   Restart();
-  EXPECT_TRUE(store_->totals().empty()) << "not counted yet is not nothing";
+  EXPECT_TRUE(store_->counts().totals().empty()) << "not counted yet is not nothing";
   for (int i = 0; i < 5; ++i) {
     store_->RecountSome(100);
     Fill(300, 50);  // behind and before what is counted
   }
   Count();
-  EXPECT_EQ(store_->totals().at(1), Real());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
   Fill(300, 50);
-  EXPECT_EQ(store_->totals().at(1), Real());
+  EXPECT_EQ(store_->counts().totals().at(1), Real());
 }
 
 TEST_F(CensusTest, SaysWhetherItIsExact) {
-  EXPECT_TRUE(store_->totals_are_exact()) << "there is nothing";
+  EXPECT_TRUE(store_->counts().totals_are_exact()) << "there is nothing";
   Fill(100, 50);
-  EXPECT_TRUE(store_->totals_are_exact());
+  EXPECT_TRUE(store_->counts().totals_are_exact());
   Restart();
-  EXPECT_FALSE(store_->totals_are_exact()) << "not counted yet";
+  EXPECT_FALSE(store_->counts().totals_are_exact()) << "not counted yet";
   Count();
-  EXPECT_TRUE(store_->totals_are_exact());
+  EXPECT_TRUE(store_->counts().totals_are_exact());
   Fill(2 * RowCensus::kSampleRows, 50);
-  EXPECT_TRUE(store_->totals_are_exact()) << "every commit is counted";
+  EXPECT_TRUE(store_->counts().totals_are_exact()) << "every commit is counted";
   Restart();
   Count();
-  EXPECT_FALSE(store_->totals_are_exact());
-  ASSERT_TRUE(store_->DropKeyspace(1).ok());
-  EXPECT_TRUE(store_->totals_are_exact());
+  EXPECT_FALSE(store_->counts().totals_are_exact());
+  ASSERT_TRUE(DropAll(*store_, 1).ok());
+  EXPECT_TRUE(store_->counts().totals_are_exact());
 }
 
 TEST_F(CensusTest, EstimatesMany) {
@@ -114,7 +115,7 @@ TEST_F(CensusTest, EstimatesMany) {
   Restart();
   Count();
   const RowTotals real = Real();
-  const RowTotals counted = store_->totals().at(1);
+  const RowTotals counted = store_->counts().totals().at(1);
   EXPECT_NEAR(static_cast<double>(counted.rows), static_cast<double>(real.rows), .03 * 80'000);
   EXPECT_NEAR(static_cast<double>(counted.bytes), static_cast<double>(real.bytes),
               .03 * static_cast<double>(real.bytes));
@@ -128,7 +129,7 @@ TEST_F(CensusTest, TakesWhatCannotBeReadForLikeTheRest) {
   }
   Restart();
   Count();
-  EXPECT_NEAR(static_cast<double>(store_->totals().at(1).rows), 5000, 100);
+  EXPECT_NEAR(static_cast<double>(store_->counts().totals().at(1).rows), 5000, 100);
 }
 
 TEST_F(CensusTest, KnowsNothingWhereNothingCanBeRead) {
@@ -136,7 +137,7 @@ TEST_F(CensusTest, KnowsNothingWhereNothingCanBeRead) {
   for (const auto& [key, value] : Contents(engine_, Table::kRows)) engine_.Corrupt(Table::kRows, key);
   Restart();
   Count();
-  EXPECT_TRUE(store_->totals().empty());
+  EXPECT_TRUE(store_->counts().totals().empty());
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "storage/rescue/salvage.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/salvage/rocks_sharing.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
@@ -226,7 +227,7 @@ class SalvageOfRot : public testing::Test {
     if (!salvaged.ok()) return {};
     rows_ = Contents(fresh_.engine(), Table::kRows);
     EXPECT_EQ(salvaged->rows, rows_.size());
-    EXPECT_EQ(fresh.Verify()->differences, 0u);  // the sums count each row once
+    EXPECT_EQ(VerifyAll(fresh)->differences, 0u);  // the sums count each row once
     return *salvaged;
   }
   bool Has(const RottingStore& store, int row, size_t version) const {
@@ -296,7 +297,8 @@ class SharingOfRot : public testing::TestWithParam<int> {
     const auto engine = RocksEngine::Open(crashed, {.auto_compaction = false});
     rows_ = Contents(**engine, Table::kRows);
     collect_index_ = Contents(**engine, Table::kCollect);
-    EXPECT_EQ(Store(**engine).Verify()->differences, 0u) << "no sum is claimed that the rows do not have";
+    Store rebuilt(**engine);
+    EXPECT_EQ(VerifyAll(rebuilt)->differences, 0u) << "no sum is claimed that the rows do not have";
     return salvaged.value();
   }
 

@@ -5,6 +5,7 @@
 
 #include "storage/format/meta_codec.h"
 #include "storage/rescue/damage.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
@@ -65,7 +66,7 @@ void ExpectPartOf(const std::map<std::string, std::string>& part,
 // The index and the sums are as rows that were written one by one would have made them.
 void ExpectConsistent(Engine& engine) {
   Store store(engine);
-  const auto verified = store.Verify();
+  const auto verified = VerifyAll(store);
   ASSERT_TRUE(verified.ok()) << verified.status();
   EXPECT_EQ(verified->differences, 0u);
   size_t collectible = 0;

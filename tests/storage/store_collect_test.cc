@@ -2,7 +2,8 @@
 #include <gtest/gtest.h>
 #include <set>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/memory_engine.h"
 #include "tests/storage/worlds.h"
 
@@ -137,7 +138,7 @@ TEST_F(StoreCollectTest, AnEntryThatIsErasedTwiceLeavesNoLastingErrorInTheCount)
 
 TEST_F(StoreCollectTest, ADroppedKeyspaceLeavesNothingInIt) {
   ASSERT_TRUE(Put(1, Tombstone(20)).ok());
-  ASSERT_TRUE(store->DropKeyspace(kKeyspace).ok());
+  ASSERT_TRUE(DropAll(*store, kKeyspace).ok());
   Recount();
   EXPECT_EQ(Index(), Keys{});
   EXPECT_EQ(store->collectible(), 0u);

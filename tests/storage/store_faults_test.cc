@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <gtest/gtest.h>
 
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/storage/at_once.h"
 #include "tests/storage/worlds.h"
 
@@ -59,7 +59,7 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
   void Open() {
     store_ = std::make_unique<Store>(engine_);
     store_->CountPartitions(kPartitioned, kLimits);
-    verifying_ = {};
+    verifier_ = Verifier();
   }
   uint32_t AnyKeyspace() { return static_cast<uint32_t>(rows_.Next(kFaultyKeyspaces)); }
 
@@ -91,7 +91,7 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
     if (rows_.Next(6) == 0) {
       ASSERT_EQ(store_->SaveSums(), kRefused);
     } else if (rows_.Next(6) == 0) {
-      ASSERT_EQ(store_->DropKeyspace(AnyKeyspace()), kRefused);
+      ASSERT_EQ(DropAll(*store_, AnyKeyspace()), kRefused);
     } else {
       ASSERT_EQ(store_->Commit(Writes(), {}, Durability::kDisk), kRefused);
     }
@@ -99,7 +99,7 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
 
   void Drop() {
     if (rows_.Next(8) == 0) {
-      ASSERT_TRUE(store_->DropKeyspace(AnyKeyspace()).ok());
+      ASSERT_TRUE(DropAll(*store_, AnyKeyspace()).ok());
       store_->CountPartitions(kPartitioned, kLimits);
     } else if (rows_.Next(8) == 0) {
       ASSERT_TRUE(store_->DropSome(kFaultyKeyspaces - 1).ok());
@@ -107,14 +107,14 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
   }
 
   void VerifySome() {
-    const bool more = store_->VerifySome(verifying_, 1 + rows_.Next(30));
-    engine_.Record(verifying_.keyspace, " ", verifying_.leaf, " ", verifying_.found.rows,
-                   verifying_.ahead.begin);
-    ASSERT_EQ(verifying_.found.differences, 0u);
-    ASSERT_TRUE(verifying_.first_error.ok());
+    const bool more = store_->VerifySome(verifier_, 1 + rows_.Next(30));
+    engine_.Record(verifier_.keyspace(), " ", verifier_.leaf(), " ", verifier_.findings().rows,
+                   verifier_.ahead().begin);
+    ASSERT_EQ(verifier_.findings().differences, 0u);
+    ASSERT_TRUE(verifier_.first_error().ok());
     if (more && rows_.Next(8) != 0) return;
-    if (more) store_->AbandonVerifying(verifying_);
-    verifying_ = {};
+    if (more) store_->AbandonVerifying(verifier_);
+    verifier_ = Verifier();
   }
 
   void Step() {
@@ -145,23 +145,26 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
   }
 
   void RecordAnswers() {
-    engine_.Record(store_->collectible(), " ", store_->bytes_since_save(), store_->totals_are_exact());
-    for (const auto& [keyspace, totals] : store_->totals())
+    engine_.Record(store_->collectible(), " ", store_->bytes_since_save(),
+                   store_->counts().totals_are_exact());
+    for (const auto& [keyspace, totals] : store_->counts().totals())
       engine_.Record(keyspace, " ", totals.rows, " ", totals.bytes);
-    for (const std::string& full : store_->TakeFullPartitions().value_or(std::vector<std::string>{"same"}))
+    for (const std::string& full :
+         store_->counts().TakeFullPartitions().value_or(std::vector<std::string>{"same"}))
       engine_.Record(full);
-    for (const LargePartition& large : store_->LargestPartitions()) engine_.Record(large.key, large.fullness);
+    for (const LargePartition& large : store_->counts().LargestPartitions())
+      engine_.Record(large.key, large.fullness);
     for (uint32_t keyspace = 0; keyspace < kFaultyKeyspaces; ++keyspace) {
       const absl::StatusOr<RowHash> sum =
           SumOfRange(*store_, keyspace, kLargeToken - 2, MerkleTree::FloorOf(7) + 1);
-      engine_.Record(sum.ok() ? ToString(*sum) : "in doubt", store_->never_held(keyspace));
+      engine_.Record(sum.ok() ? ToString(*sum) : "in doubt", store_->counts().never_held(keyspace));
     }
   }
 
   RecordingEngine engine_;
   RowMaker rows_{static_cast<uint64_t>(GetParam()), kFaultyKeyspaces};
   std::unique_ptr<Store> store_;
-  Store::Verifying verifying_;
+  Verifier verifier_;
 };
 
 // Whatever fails, crashes or is lost, a sum is exact or in doubt; and recounting ends all doubt.
@@ -172,7 +175,7 @@ TEST_P(StoreUnderFaults, SumsAreExactOrInDoubt) {
     if (step % 5 == 0) ExpectExactOrInDoubt(*store_, kFaultyKeyspaces);
     ASSERT_FALSE(HasFailure()) << "step " << step;
   }
-  ASSERT_TRUE(store_->DropKeyspace(kFaultyKeyspaces - 1).ok()) << "which may have begun";
+  ASSERT_TRUE(DropAll(*store_, kFaultyKeyspaces - 1).ok()) << "which may have begun";
   RecountAll(*store_);
   EXPECT_EQ(ExpectExactOrInDoubt(*store_, kFaultyKeyspaces), 0u);
   RecordAnswers();

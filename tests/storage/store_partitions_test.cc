@@ -6,7 +6,7 @@
 #include "storage/format/backup_chunk.h"
 #include "storage/format/row_key.h"
 #include "storage/rescue/damage.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/storage/at_once.h"
 #include "tests/storage/memory_engine.h"
 
@@ -52,10 +52,10 @@ class StorePartitions : public testing::Test {
   int64_t Counted() {
     while (store_->RecountSome(1000)) {
     }
-    return std::llround(store_->LargestPartitions().at(0).fullness * kLimits.rows);
+    return std::llround(store_->counts().LargestPartitions().at(0).fullness * kLimits.rows);
   }
   bool IsFull() {
-    full_ = store_->TakeFullPartitions().value_or(full_);
+    full_ = store_->counts().TakeFullPartitions().value_or(full_);
     return !full_.empty();
   }
   void Fill(uint64_t token, uint64_t rows) {
@@ -83,11 +83,11 @@ class StorePartitions : public testing::Test {
         full.push_back(RowKeyFloor(kOrders, token));
       ASSERT_EQ(*SumOfRange(*store_, kOrders, token - 1, token), tally.sum) << token;
     }
-    full_ = store_->TakeFullPartitions().value_or(full_);
+    full_ = store_->counts().TakeFullPartitions().value_or(full_);
     ASSERT_EQ(full_, full);
     ASSERT_EQ(*SumOfRange(*store_, kOrders, 0, 0), all.sum);
-    ASSERT_EQ(store_->totals()[kOrders], (RowTotals{all.rows, all.bytes}));
-    ASSERT_TRUE(store_->totals_are_exact());
+    ASSERT_EQ(store_->counts().totals()[kOrders], (RowTotals{all.rows, all.bytes}));
+    ASSERT_TRUE(store_->counts().totals_are_exact());
   }
 
   MemoryEngine engine_;
@@ -126,10 +126,10 @@ TEST_F(StorePartitions, TombstonesAndExpiredRowsDoNotFillOne) {
   for (uint64_t row = 0; row < 200; ++row) Write(row, row < 100 ? 0 : 60'000);
   EXPECT_EQ(Counted(), 200);
   for (uint64_t row = 0; row < 30; ++row) Write(row, std::nullopt);
-  store_->PassTime(kWrittenMs + 59'999);
+  store_->counts().PassTime(kWrittenMs + 59'999);
   EXPECT_EQ(Counted(), 170);
   EXPECT_TRUE(IsFull());
-  store_->PassTime(kWrittenMs + 62'000);
+  store_->counts().PassTime(kWrittenMs + 62'000);
   EXPECT_EQ(Counted(), 70);
   EXPECT_FALSE(IsFull());
   for (const uint64_t row : {0, 199}) Write(row, 0);
@@ -140,26 +140,26 @@ TEST_F(StorePartitions, TombstonesAndExpiredRowsDoNotFillOne) {
 
 TEST_F(StorePartitions, DeadRowsAreKnownAfterACleanEndAndCountedAfterACrash) {
   for (uint64_t row = 0; row < 200; ++row) Write(row, row < 50 ? 0 : row < 100 ? 1000 : 60'000);
-  store_->PassTime(kWrittenMs + 5000);
+  store_->counts().PassTime(kWrittenMs + 5000);
   EXPECT_EQ(Counted(), 150);
   ASSERT_TRUE(store_->SaveSums().ok());
   Open();
-  EXPECT_FALSE(store_->CountsPartitions());
+  EXPECT_FALSE(store_->counts().CountsPartitions());
   EXPECT_EQ(Counted(), 150);
-  store_->PassTime(kWrittenMs + 62'000);
+  store_->counts().PassTime(kWrittenMs + 62'000);
   EXPECT_EQ(Counted(), 50);
   Write(0, std::nullopt);
   Open();
-  store_->PassTime(kWrittenMs + 62'000);
+  store_->counts().PassTime(kWrittenMs + 62'000);
   EXPECT_EQ(Counted(), 49);
 }
 
 TEST_F(StorePartitions, AClockThatWasFarAheadLeavesNoLiveRowCountedAsDead) {
   for (uint64_t row = 0; row < 100; ++row) Write(row, 60'000);
   EXPECT_EQ(Counted(), 100);
-  store_->PassTime(kWrittenMs + 1'000'000);
+  store_->counts().PassTime(kWrittenMs + 1'000'000);
   EXPECT_EQ(Counted(), 0);
-  store_->PassTime(kWrittenMs);
+  store_->counts().PassTime(kWrittenMs);
   EXPECT_EQ(Counted(), 100);
 }
 
@@ -169,10 +169,10 @@ TEST_F(StorePartitions, DeadRowsAreCountedOnceAPartitionIsNearEnoughToALimit) {
   for (uint64_t row = 0; row < 20'000; ++row)
     Write(row, row < 5000 ? std::optional<uint64_t>(0) : std::nullopt);
   Counted();
-  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 0.002);
+  EXPECT_EQ(store_->counts().LargestPartitions().at(0).fullness, 0.002);
   store_->CountPartitions(kOrders, kLimitsOfRelease02);
   Counted();
-  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 0.05);
+  EXPECT_EQ(store_->counts().LargestPartitions().at(0).fullness, 0.05);
 }
 
 TEST(PartitionCensus, DeadRowsFillAPartitionAtAMillion) {
@@ -194,11 +194,11 @@ TEST_F(StorePartitions, AreNeitherReadForACutLeafNorAfterACleanEnd) {
   ASSERT_TRUE(store_->SaveSums().ok());
   engine_.Corrupt(Table::kRows, RowAt(7, 100));  // so that reading would show
   Open();
-  EXPECT_FALSE(store_->CountsPartitions());
+  EXPECT_FALSE(store_->counts().CountsPartitions());
   EXPECT_EQ(SumOfRange(*store_, kOrders, 3, 9).value_or(RowHash{}), sum);
-  EXPECT_EQ(store_->TakeFullPartitions(), std::vector{RowKeyFloor(kOrders, 7)});
-  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 1.25);
-  ASSERT_TRUE(store_->DropKeyspace(kOrders).ok());
+  EXPECT_EQ(store_->counts().TakeFullPartitions(), std::vector{RowKeyFloor(kOrders, 7)});
+  EXPECT_EQ(store_->counts().LargestPartitions().at(0).fullness, 1.25);
+  ASSERT_TRUE(DropAll(*store_, kOrders).ok());
   EXPECT_TRUE(absl::IsNotFound(engine_.Get(Table::kMeta, "partitions/2").status()));
 }
 
@@ -212,23 +212,23 @@ TEST_F(StorePartitions, ALargeLeafIsRecountedAndVerifiedInStepsWithCommitsBetwee
       ASSERT_TRUE(Set(RowAt(7, row), 20 + steps).ok());
     ++steps;
   };
-  for (; store_->InDoubt(kOrders); write_on_both_sides()) store_->RecountSome(976);
+  for (; IsInDoubt(*store_, kOrders); write_on_both_sides()) store_->RecountSome(976);
   EXPECT_EQ(steps, 10U);
-  Store::Verifying verifying;
-  while (store_->VerifySome(verifying, 976)) write_on_both_sides();
+  Verifier verifier;
+  while (store_->VerifySome(verifier, 976)) write_on_both_sides();
   EXPECT_EQ(steps, 20U);
-  EXPECT_EQ(verifying.found.rows, 20'000U);
-  EXPECT_EQ(verifying.found.differences, 0U);
+  EXPECT_EQ(verifier.findings().rows, 20'000U);
+  EXPECT_EQ(verifier.findings().differences, 0U);
   ExpectAsOnDisk();
 }
 
 TEST_F(StorePartitions, AfterAnAbandonedVerificationTheNextOneReadsAllRows) {
   Fill(7, 5000);
-  Store::Verifying verifying;
-  ASSERT_TRUE(store_->VerifySome(verifying, 976));
-  ASSERT_EQ(verifying.found.rows, 2000U);
-  store_->AbandonVerifying(verifying);
-  EXPECT_EQ(store_->Verify().value().rows, 5000U);
+  Verifier verifier;
+  ASSERT_TRUE(store_->VerifySome(verifier, 976));
+  ASSERT_EQ(verifier.findings().rows, 2000U);
+  store_->AbandonVerifying(verifier);
+  EXPECT_EQ(VerifyAll(*store_).value().rows, 5000U);
 }
 
 TEST_F(StorePartitions, AnEmptyLeafAtTheEdgeOfARangeIsNotRead) {
@@ -238,11 +238,11 @@ TEST_F(StorePartitions, AnEmptyLeafAtTheEdgeOfARangeIsNotRead) {
 
 TEST_F(StorePartitions, ALargeLeafAtTheEdgeOfARangeIsSummedInSteps) {
   Fill(7, 4500);
-  Store::RangeSum sum = store_->SumWithoutEdges(kOrders, 3, 9).value();
+  RangeSum sum = store_->SumWithoutEdges(kOrders, 3, 9).value();
   int steps = 0;
   for (; !sum.edges.empty() && steps < 100; ++steps) {
     uint64_t budget = 1000;
-    ASSERT_TRUE(store_->AddEdges(sum, budget).ok());
+    ASSERT_TRUE(AddEdges(store_->blocks(), sum, budget).ok());
   }
   EXPECT_EQ(steps, 5);
   EXPECT_EQ(sum.inner, store_->Tree(kOrders)->SumOfLeaf(0));
@@ -251,12 +251,12 @@ TEST_F(StorePartitions, ALargeLeafAtTheEdgeOfARangeIsSummedInSteps) {
 TEST_F(StorePartitions, DamageDeepInALargeLeafEndsVerifyAndRecount) {
   Fill(7, 5000);
   engine_.Corrupt(Table::kRows, RowAt(7, 4500));
-  Store::Verifying verifying;
-  for (int steps = 0; store_->VerifySome(verifying, 976); ++steps) ASSERT_LT(steps, 10);
-  EXPECT_TRUE(absl::IsDataLoss(verifying.first_error));
+  Verifier verifier;
+  for (int steps = 0; store_->VerifySome(verifier, 976); ++steps) ASSERT_LT(steps, 10);
+  EXPECT_TRUE(absl::IsDataLoss(verifier.first_error()));
   ASSERT_TRUE(store_->SaveSums().ok());
   for (int steps = 0; store_->RecountSome(976); ++steps) ASSERT_LT(steps, 20);
-  EXPECT_TRUE(store_->InDoubt(kOrders));
+  EXPECT_TRUE(IsInDoubt(*store_, kOrders));
 }
 
 TEST_F(StorePartitions, DamageHidesNoMoreThanItself) {

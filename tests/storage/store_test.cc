@@ -1,6 +1,6 @@
 // A store's sums equal a recount of its rows, after any commits, and after any restart they do or are in
 // doubt.
-#include "storage/store.h"
+#include "storage/store/store.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -49,7 +49,7 @@ class StoreTest : public testing::Test {
 TEST_F(StoreTest, AnEmptyStoreSumsToNothing) {
   EXPECT_EQ(*SumOfRange(*store_, 0, 0, 0), RowHash{});
   EXPECT_EQ(store_->Tree(0), nullptr);
-  EXPECT_FALSE(store_->InDoubt(0));
+  EXPECT_FALSE(IsInDoubt(*store_, 0));
   EXPECT_FALSE(store_->RecountSome(1));
   EXPECT_TRUE(store_->SaveSums().ok());
 }
@@ -163,9 +163,9 @@ TEST_F(StoreTest, AGarbledOrLostSnapshotPutsItsKeyspaceInDoubt) {
                                  {Table::kMeta, "sums/nonsense", Bytes("garbage")}};
   ASSERT_TRUE(engine_.Apply(changes, Durability::kDisk, {}).ok());
   Restart(CrashKind::kProcess);
-  EXPECT_TRUE(store_->InDoubt(0));
-  EXPECT_TRUE(store_->InDoubt(1));
-  EXPECT_FALSE(store_->InDoubt(2));
+  EXPECT_TRUE(IsInDoubt(*store_, 0));
+  EXPECT_TRUE(IsInDoubt(*store_, 1));
+  EXPECT_FALSE(IsInDoubt(*store_, 2));
   CommitMany(5);
   Restart(CrashKind::kProcess);
   EXPECT_EQ(InDoubt(), 2 * size_t{kMerkleLeaves});
@@ -189,12 +189,12 @@ TEST_F(StoreTest, AnUnreadableTableOfSnapshotsOrRowsMeansDoubt) {
   engine_.Corrupt(Table::kRows, Contents(engine_, Table::kRows).begin()->first);
   Restart(CrashKind::kProcess);
   for (uint32_t keyspace = 0; keyspace < kKeyspaces; ++keyspace) {
-    EXPECT_TRUE(store_->InDoubt(keyspace));
+    EXPECT_TRUE(IsInDoubt(*store_, keyspace));
     EXPECT_TRUE(absl::IsUnavailable(SumOfRange(*store_, keyspace, 0, 0).status()));
   }
   // Also of a keyspace of which nothing else is known.
   Restart(CrashKind::kProcess);
-  EXPECT_TRUE(absl::IsDataLoss(store_->Verify().status()));
+  EXPECT_TRUE(absl::IsDataLoss(VerifyAll(*store_).status()));
 }
 
 TEST_F(StoreTest, AFailedCommitChangesNothingAndPutsItsLeavesInDoubt) {
@@ -274,7 +274,7 @@ TEST_F(StoreTest, AFullDiskIsSurvived) {
 
 TEST_F(StoreTest, VerifyFindsAndCorrectsWhatChangedBehindItsBack) {
   CommitMany(20);
-  absl::StatusOr<Store::Verification> verified = store_->Verify();
+  absl::StatusOr<Verifier::Findings> verified = VerifyAll(*store_);
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->differences, 0u);
   EXPECT_EQ(verified->leaves, size_t{kKeyspaces} * kMerkleLeaves);
@@ -283,14 +283,14 @@ TEST_F(StoreTest, VerifyFindsAndCorrectsWhatChangedBehindItsBack) {
   const EngineWrite planted[] = {{Table::kRows, MakeRowKey(0, uint64_t{9} << 48, "planted"), Bytes("x")},
                                  {Table::kRows, MakeRowKey(77, 1, "planted"), Bytes("x")}};
   ASSERT_TRUE(engine_.Apply(planted, Durability::kDisk, {}).ok());
-  verified = store_->Verify();
+  verified = VerifyAll(*store_);
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->differences, 2u);
   EXPECT_EQ(InDoubt(), 0u);
   EXPECT_EQ(*SumOfRange(*store_, 77, 0, 0), HashRow(planted[1].key, "x"));
   Restart(CrashKind::kPower);
   EXPECT_EQ(InDoubt(), 0u);
-  EXPECT_EQ(store_->Verify()->differences, 0u);
+  EXPECT_EQ(VerifyAll(*store_)->differences, 0u);
 }
 
 // Rows change behind the place where it is, there, and before it: none of that is a difference.
@@ -300,34 +300,34 @@ TEST_F(StoreTest, VerifyingLeavesRoomForCommitsAndIsExactAllTheSame) {
                                  {Table::kRows, MakeRowKey(2, uint64_t{9} << 48, "planted"), Bytes("x")}};
   ASSERT_TRUE(engine_.Apply(planted, Durability::kDisk, {}).ok());
   const uint64_t rows = engine_.EstimateSize().keys;
-  Store::Verifying verifying;
+  Verifier verifier;
   uint64_t steps = 0;
-  for (uint64_t read = 0; store_->VerifySome(verifying, 10); read = verifying.found.rows) {
+  for (uint64_t read = 0; store_->VerifySome(verifier, 10); read = verifier.findings().rows) {
     ASSERT_LT(++steps, rows) << "it does not end";
-    ASSERT_LE(verifying.found.rows - read, 10 + 12) << "a leaf has at most twelve rows";
+    ASSERT_LE(verifier.findings().rows - read, 10 + 12) << "a leaf has at most twelve rows";
     ASSERT_TRUE(Commit(5).ok());
   }
   EXPECT_GT(steps, rows / 22);
-  EXPECT_TRUE(verifying.first_error.ok());
-  EXPECT_EQ(verifying.found.differences, 2u);
-  EXPECT_EQ(verifying.found.leaves, size_t{kKeyspaces} * kMerkleLeaves);
+  EXPECT_TRUE(verifier.first_error().ok());
+  EXPECT_EQ(verifier.findings().differences, 2u);
+  EXPECT_EQ(verifier.findings().leaves, size_t{kKeyspaces} * kMerkleLeaves);
   EXPECT_EQ(InDoubt(), 0u);
-  EXPECT_EQ(store_->Verify()->differences, 0u);
+  EXPECT_EQ(VerifyAll(*store_)->differences, 0u);
 }
 
 // The keyspace that is being verified, and one that was not yet.
 TEST_F(StoreTest, KeyspacesMayBeDroppedWhileTheyAreVerified) {
   CommitMany(100);
-  Store::Verifying verifying;
-  while (verifying.keyspace == 0) ASSERT_TRUE(store_->VerifySome(verifying, 50));
-  ASSERT_LT(verifying.leaf, kMerkleLeaves);
-  ASSERT_TRUE(store_->DropKeyspace(1).ok());
-  ASSERT_TRUE(store_->VerifySome(verifying, 50));
-  EXPECT_EQ(verifying.keyspace, 2u);
-  ASSERT_TRUE(store_->DropKeyspace(2).ok());
-  EXPECT_FALSE(store_->VerifySome(verifying, 50));
-  EXPECT_TRUE(verifying.first_error.ok());
-  EXPECT_EQ(verifying.found.differences, 0u);
+  Verifier verifier;
+  while (verifier.keyspace() == 0) ASSERT_TRUE(store_->VerifySome(verifier, 50));
+  ASSERT_LT(verifier.leaf(), kMerkleLeaves);
+  ASSERT_TRUE(DropAll(*store_, 1).ok());
+  ASSERT_TRUE(store_->VerifySome(verifier, 50));
+  EXPECT_EQ(verifier.keyspace(), 2u);
+  ASSERT_TRUE(DropAll(*store_, 2).ok());
+  EXPECT_FALSE(store_->VerifySome(verifier, 50));
+  EXPECT_TRUE(verifier.first_error().ok());
+  EXPECT_EQ(verifier.findings().differences, 0u);
 }
 
 TEST_F(StoreTest, ACorrectionThatCouldNotBeSavedIsDoubtedByTheNextLife) {
@@ -335,7 +335,7 @@ TEST_F(StoreTest, ACorrectionThatCouldNotBeSavedIsDoubtedByTheNextLife) {
   const EngineWrite planted{Table::kRows, MakeRowKey(0, 2, "planted"), Bytes("x")};
   ASSERT_TRUE(engine_.Apply({&planted, 1}, Durability::kDisk, {}).ok());
   engine_.SetDiskFull(true);
-  EXPECT_EQ(store_->Verify()->differences, 1u);
+  EXPECT_EQ(VerifyAll(*store_)->differences, 1u);
   EXPECT_EQ(InDoubt(), 0u);
   engine_.SetDiskFull(false);
   ASSERT_TRUE(Put(uint64_t{9} << 48, "nine").ok());
@@ -352,7 +352,7 @@ TEST_F(StoreTest, AnUnreadableLeafStaysInDoubtAndHoldsUpNoOther) {
   RecountAll(*store_);
   ASSERT_EQ(store_->Tree(0)->in_doubt().size(), 1u);
   EXPECT_TRUE(store_->Tree(0)->in_doubt().Contains(4));
-  EXPECT_TRUE(absl::IsDataLoss(store_->Verify().status()));
+  EXPECT_TRUE(absl::IsDataLoss(VerifyAll(*store_).status()));
   EXPECT_EQ(store_->Tree(0)->in_doubt().size(), 1u);
 
   // Repaired from a replica: the old bytes are not known, so the sum stays in doubt until it is recounted.
@@ -397,20 +397,20 @@ TEST_F(StoreTest, SumOfRangeIsTheSumOfTheRowsInIt) {
 TEST_F(StoreTest, ADroppedKeyspaceIsForgotten) {
   CommitMany(20);
   ASSERT_TRUE(store_->SaveSums().ok());
-  ASSERT_TRUE(store_->DropKeyspace(1).ok());
+  ASSERT_TRUE(DropAll(*store_, 1).ok());
   EXPECT_EQ(store_->Tree(1), nullptr);
   EXPECT_EQ(*SumOfRange(*store_, 1, 0, 0), RowHash{});
   EXPECT_EQ(InDoubt(), 0u);
   CommitMany(3);
   Restart(CrashKind::kPower);
   EXPECT_EQ(InDoubt(), 0u);
-  ASSERT_TRUE(store_->DropKeyspace(4711).ok());
+  ASSERT_TRUE(DropAll(*store_, 4711).ok());
 }
 
 TEST_F(StoreTest, ADropThatFailsHalfWayLeavesDoubt) {
   CommitMany(20);
   engine_.FailNextWrite(kRefused);
-  EXPECT_EQ(store_->DropKeyspace(1), kRefused);
+  EXPECT_EQ(DropAll(*store_, 1), kRefused);
   EXPECT_EQ(InDoubt(), 0u) << "nothing was done yet";
   Restart(CrashKind::kPower);
   EXPECT_EQ(InDoubt(), 0u);
@@ -422,7 +422,7 @@ TEST_F(StoreTest, ADropErasesWhatIsCommittedWhereItHasBeen) {
   const size_t rows = Contents(engine_, Table::kRows, all).size();
   while (Contents(engine_, Table::kRows, all).size() > rows / 2) ASSERT_FALSE(*store_->DropSome(0));
   ASSERT_TRUE(Put(0, "late").ok());
-  ASSERT_TRUE(store_->DropKeyspace(0).ok());
+  ASSERT_TRUE(DropAll(*store_, 0).ok());
   EXPECT_EQ(Contents(engine_, Table::kRows, all).size(), 0u);
 }
 
@@ -437,17 +437,17 @@ TEST_F(StoreTest, ADropLeavesRoomForCommitsAndGoesOnAfterACrash) {
   ASSERT_FALSE(*store_->DropSome(1));
   CommitMany(3);
   EXPECT_FALSE(store_->RecountSome(1'000'000)) << "what is on its way out is not counted";
-  EXPECT_EQ(store_->InDoubt(1), true);
-  EXPECT_FALSE(store_->totals().contains(1));
+  EXPECT_EQ(IsInDoubt(*store_, 1), true);
+  EXPECT_FALSE(store_->counts().totals().contains(1));
   ASSERT_FALSE(*store_->DropSome(1));
-  EXPECT_EQ(store_->Verify()->differences, 0u);
+  EXPECT_EQ(VerifyAll(*store_)->differences, 0u);
   ASSERT_TRUE(store_->SaveSums().ok());
   Restart(CrashKind::kPower);
   EXPECT_LT(rows_of(1), rows);
   EXPECT_GT(rows_of(1), 0u);
   EXPECT_EQ(InDoubt(), kMerkleLeaves);
   ASSERT_THAT(store_->keyspaces(), testing::Contains(1u));
-  ASSERT_TRUE(store_->DropKeyspace(1).ok());
+  ASSERT_TRUE(DropAll(*store_, 1).ok());
   EXPECT_EQ(rows_of(1), 0u);
   EXPECT_GT(rows_of(0), 0u);
   Restart(CrashKind::kPower);

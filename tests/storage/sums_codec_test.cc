@@ -1,5 +1,5 @@
 // Notes and snapshots come back as they were; anything else is refused.
-#include "storage/sums_codec.h"
+#include "storage/merkle/sums_codec.h"
 
 #include <gtest/gtest.h>
 #include <random>

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "storage/format/row_key.h"
-#include "storage/merkle.h"
-#include "storage/store.h"
+#include "storage/merkle/merkle.h"
+#include "storage/store/store.h"
 #include "tests/storage/memory_engine.h"
 
 namespace gyre {

@@ -1,6 +1,6 @@
 // Collection: what all members' stable cut lets go leaves the disk.
 //
-// The store keeps an index of rows by the cut at which something of them may go (storage/store_collect.cc).
+// The store keeps an index of rows by the cut at which something of them may go (storage/store/gc_index.h).
 // When the cut rises, this walks the part of the index below it, page by page, and of each row keeps what
 // lasts.
 //

@@ -17,8 +17,8 @@ struct AdminService::Digesting {
 
   struct Range {
     uint32_t keyspace = 0;
-    v1::Digest* digest = nullptr;             // in the reply
-    std::optional<Store::RangeSum> sum = {};  // once it is begun
+    v1::Digest* digest = nullptr;      // in the reply
+    std::optional<RangeSum> sum = {};  // once it is begun
   };
 
   // A range whose leaves are being recounted gets no sum.
@@ -31,7 +31,7 @@ struct AdminService::Digesting {
         if (!begun.ok()) return begun.status();
         range.sum = *std::move(begun);
       }
-      if (absl::Status status = store.AddEdges(*range.sum, budget); !status.ok()) return status;
+      if (absl::Status status = AddEdges(store.blocks(), *range.sum, budget); !status.ok()) return status;
       if (!range.sum->edges.empty()) break;
       range.digest->set_sum(ToString(range.sum->inner));
     }
@@ -85,7 +85,7 @@ grpc::ServerUnaryReactor* AdminService::NodeVerify(grpc::CallbackServerContext* 
                                                    const v1::NodeVerifyRequest*, v1::NodeVerifyReply* reply) {
   reply->set_node(ToString(backend_.self));
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  const auto answer = [reactor, reply](const absl::StatusOr<Store::Verification>& verified) {
+  const auto answer = [reactor, reply](const absl::StatusOr<Verifier::Findings>& verified) {
     if (verified.ok()) {
       reply->set_leaves(verified->leaves);
       reply->set_rows(verified->rows);

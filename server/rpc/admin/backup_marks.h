@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "proto/admin.pb.h"
-#include "storage/moment_sums.h"
+#include "storage/store/moment_sums.h"
 
 namespace gyre {
 

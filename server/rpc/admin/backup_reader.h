@@ -11,7 +11,7 @@
 #include "server/rpc/admin/backup_marks.h"
 #include "server/rpc/admin/backup_tally.h"
 #include "storage/engine.h"
-#include "storage/moment_sums.h"
+#include "storage/store/moment_sums.h"
 
 namespace gyre {
 

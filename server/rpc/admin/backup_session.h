@@ -14,7 +14,7 @@
 #include "server/rpc/admin/backup_hold.h"
 #include "server/rpc/admin/backup_reader.h"
 #include "server/rpc/base/backend.h"
-#include "storage/moment_sums.h"
+#include "storage/store/moment_sums.h"
 
 namespace gyre {
 

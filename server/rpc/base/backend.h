@@ -49,7 +49,7 @@ struct Backend {
   std::function<Liveness(NodeId)> liveness;              // what this node thinks of one
   std::function<void(const v1::NodeStatsRequest&, v1::NodeStatsReply&)> stats;  // what comes of the metrics
   // As Scrubber::Verify (server/datadir/scrubber.h).
-  std::function<void(std::function<void(absl::StatusOr<Store::Verification>)> done,
+  std::function<void(std::function<void(absl::StatusOr<Verifier::Findings>)> done,
                      std::function<absl::Status()> go_on)>
       verify = {};
   std::function<absl::Status(uint64_t made_at_ms)> note_backup = {};  // as LastBackup::Note

@@ -13,7 +13,7 @@
 #include "server/core/node.h"
 #include "storage/format/record_codec.h"
 #include "storage/format/row_key.h"
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 namespace gyre {
 namespace {

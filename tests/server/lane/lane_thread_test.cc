@@ -11,6 +11,7 @@
 #include "server/core/layout/replica_set.h"
 #include "server/lane/commit_thread.h"
 #include "storage/format/row_key.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/memory_engine.h"
 
 namespace gyre {
@@ -126,7 +127,7 @@ TEST(LaneThread, AnswersEveryCallOnceAndKeepsWhatItAcknowledged) {
     EXPECT_EQ(DecodeRecord(**row)->versions.size(), 1u);
     ++rows;
   }
-  const absl::StatusOr<Store::Verification> verified = store.Verify();
+  const absl::StatusOr<Verifier::Findings> verified = VerifyAll(store);
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->rows, rows);
   EXPECT_EQ(verified->differences, 0u);

@@ -8,6 +8,7 @@
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
+#include "tests/storage/at_once.h"
 
 namespace gyre::sim {
 namespace {
@@ -201,7 +202,7 @@ void Invariants::Converged(const std::string& row_key, const std::vector<SimNode
 void Invariants::SumsAreRight(SimNode& node) {
   while (node.store().RecountSome(1'000'000)) {
   }
-  const absl::StatusOr<Store::Verification> verification = node.store().Verify();
+  const absl::StatusOr<Verifier::Findings> verification = VerifyAll(node.store());
   if (!verification.ok()) return Fail(node, "cannot verify its sums: " + verification.status().ToString());
   if (verification->differences > 0) {
     Fail(node, std::to_string(verification->differences) + " Merkle leaves do not agree with the rows");

@@ -10,7 +10,7 @@
 
 #include "server/lane/lane.h"
 #include "storage/format/meta_codec.h"
-#include "storage/store.h"
+#include "storage/store/store.h"
 #include "tests/sim/world/weather.h"
 #include "tests/sim/world/world.h"
 #include "tests/storage/memory_engine.h"

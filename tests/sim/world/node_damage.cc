@@ -24,7 +24,7 @@ bool SimNode::RotBlock(uint32_t keyspace) {
     rotten_.emplace_back(Table::kRows, key);
   }
   // A scrub that meets the block puts its sum in doubt, so no comparison gets past it as equal.
-  if (alive() && world_.random().Chance(0.7)) store_->Verify().IgnoreError();
+  if (alive() && world_.random().Chance(0.7)) VerifyAll(*store_).IgnoreError();
   if (!keys.empty()) world_.Add(Count::kRottenBlocks);
   world_.Trace(name_, [&] {
     return "cannot read " + std::to_string(keys.size()) + " rows of keyspace " + std::to_string(keyspace);

@@ -1,6 +1,7 @@
 // A damaged, torn, incomplete or busy data directory is told for what it is.
 #include <gtest/gtest.h>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
@@ -110,9 +111,9 @@ TEST_P(StoreOnRocks, SumsSurviveEveryRestart) {
       }
     }
     if (life == 2) {
-      ASSERT_TRUE(store.DropKeyspace(1).ok());
+      ASSERT_TRUE(DropAll(store, 1).ok());
     }
-    EXPECT_EQ(store.Verify()->differences, 0u);
+    EXPECT_EQ(VerifyAll(store)->differences, 0u);
     world.Reopen();
   }
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/rocks/rocks_engine.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/fault_file_system.h"
 #include "tests/storage/rocks/rocks_world.h"
 
@@ -61,7 +62,7 @@ TEST_F(RocksFault, AfterAFailureTheLogIsLeftAloneUntilResume) {
       EXPECT_EQ(Put("one", "three"), status);
       EXPECT_EQ(Put("one", "three", Durability::kMemory), status);
       EXPECT_EQ(store_->SaveSums(), status);
-      EXPECT_EQ(store_->DropKeyspace(0), status);
+      EXPECT_EQ(DropAll(*store_, 0), status);
       EXPECT_EQ(Row(), "one");
       ASSERT_EQ(store_->Resume(), absl::OkStatus());
       row = Row();
@@ -99,7 +100,7 @@ TEST_F(RocksFault, AFailedCommitThatTurnsUpWithResumeIsDoubtedAgain) {
   EXPECT_EQ(ExpectExactOrInDoubt(*store_, 1), 1u);
   RecountAll(*store_);
   EXPECT_EQ(ExpectExactOrInDoubt(*store_, 1), 0u);
-  EXPECT_EQ(store_->totals().at(0).bytes, kKey.size() + 3);
+  EXPECT_EQ(store_->counts().totals().at(0).bytes, kKey.size() + 3);
 }
 
 TEST_F(RocksFault, WhileTheDiskIsFullResumeIsRefusedAndReadsGoOnAfterwards) {

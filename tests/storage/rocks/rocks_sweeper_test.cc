@@ -11,6 +11,7 @@
 
 #include "storage/rocks/compaction/rocks_garbage.h"
 #include "storage/rocks/rocks_open.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
@@ -318,8 +319,8 @@ TEST_F(RocksSweeper, LogsGoWhenTheSumsAreSavedAndNotBefore) {
   ASSERT_TRUE(Compact());
   EXPECT_TRUE(TidyUntil([&] { return BytesOf(".log") < 30 * kSweptValueBytes; })) << BytesOf(".log");
   Reopen();
-  EXPECT_FALSE(store_->InDoubt(0));
-  EXPECT_EQ(store_->Verify()->differences, 0u);
+  EXPECT_FALSE(IsInDoubt(*store_, 0));
+  EXPECT_EQ(VerifyAll(*store_)->differences, 0u);
 }
 
 TEST_F(RocksSweeper, FilesWithWholeIndexesStayReadableAndAreRewritten) {

@@ -1,5 +1,5 @@
 // Anti-entropy, where a leaf that differs has more rows than a page: its blocks are compared first.
-// storage/row_blocks.h says what a block is.
+// storage/merkle/row_blocks.h says what a block is.
 //
 // In a partition that is written without a pause, hundreds of blocks differ only because a write is in
 // flight. Listing each would cost a thousand rows or more. So unequal blocks are compared a second time, and

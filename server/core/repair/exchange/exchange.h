@@ -4,7 +4,7 @@
 // inputs, and reports its result. Repairs that a recovery demands go first. Operators' ranges and the ranges
 // of a round take turns. README.md lists the parts.
 // With several regions, small comparisons run beside it (quick_comparisons.h).
-// Source: DeCandia et al., "Dynamo", section 4.7; the tree is storage/merkle.h.
+// Source: DeCandia et al., "Dynamo", section 4.7; the tree is storage/merkle/merkle.h.
 //
 // A value driven by its node. Not thread-safe.
 #pragma once

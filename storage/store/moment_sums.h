@@ -9,8 +9,8 @@
 #include <optional>
 #include <vector>
 
-#include "storage/merkle.h"
-#include "storage/store.h"
+#include "storage/merkle/merkle.h"
+#include "storage/store/store.h"
 
 namespace gyre {
 

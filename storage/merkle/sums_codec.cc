@@ -1,5 +1,5 @@
 // Encoding and strict decoding of snapshots and notes.
-#include "storage/sums_codec.h"
+#include "storage/merkle/sums_codec.h"
 
 #include <cassert>
 #include <utility>

@@ -1,5 +1,5 @@
 // Counting rows by the time at which they die. The bytes are in storage/FORMAT.md.
-#include "storage/dead_rows.h"
+#include "storage/counts/dead_rows.h"
 
 #include <algorithm>
 #include <bit>

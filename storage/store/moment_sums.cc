@@ -1,5 +1,5 @@
 // Sums of one moment.
-#include "storage/moment_sums.h"
+#include "storage/store/moment_sums.h"
 
 #include <cassert>
 

@@ -1,5 +1,5 @@
 // Arithmetic of the tree of sums, and the set of leaves in doubt.
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 #include <algorithm>
 #include <bit>

@@ -1,5 +1,5 @@
 // Keeping, counting and saving the sizes of partitions. The bytes are in storage/FORMAT.md.
-#include "storage/partition_census.h"
+#include "storage/counts/partition_census.h"
 
 #include <algorithm>
 
@@ -15,8 +15,6 @@ constexpr uint64_t kClockStepMsMax = 60'000;
 // Dead rows fill a partition at so many times its limits, and never below kDeadLimitsMin.
 constexpr uint64_t kDeadPerLive = 10;
 constexpr RowTotals kDeadLimitsMin = {.rows = 1'000'000, .bytes = 1 << 30};
-
-uint64_t LastTokenOf(uint32_t leaf) { return MerkleTree::FloorOf(leaf) | (UINT64_MAX >> 16); }
 
 // Of a number that may have wrapped.
 uint64_t AtLeastZero(uint64_t number) { return static_cast<int64_t>(number) < 0 ? 0 : number; }
@@ -52,7 +50,7 @@ std::string PartitionCensus::Encode(const MerkleTree& tree) const {
       out.Varint(totals.bytes);
     }
     auto large = large_.lower_bound(MerkleTree::FloorOf(index));
-    const auto end = large_.upper_bound(LastTokenOf(index));
+    const auto end = large_.upper_bound(MerkleTree::LastTokenOf(index));
     for (out.Varint(static_cast<uint64_t>(std::distance(large, end))); large != end; ++large) {
       const auto& [token, each] = *large;
       for (const uint64_t number : {token, each.rows, each.bytes, each.sum.high, each.sum.low})
@@ -220,9 +218,10 @@ uint64_t PartitionCensus::CountSome(Engine& engine, const MerkleTree& tree, uint
       return whole;
     };
     const bool empty = tree.SumOfLeaf(walk.leaf) == RowHash{};
-    if (!empty &&
-        !engine.Scan(Table::kRows, {walk.next, RowKeyCeiling(keyspace_, LastTokenOf(walk.leaf))}, take)
-             .ok()) {
+    if (!empty && !engine
+                       .Scan(Table::kRows,
+                             {walk.next, RowKeyCeiling(keyspace_, MerkleTree::LastTokenOf(walk.leaf))}, take)
+                       .ok()) {
       stale_.Insert(walk.leaf);
       due_.Erase(walk.leaf);
       grown_.Erase(walk.leaf);
@@ -251,7 +250,7 @@ void PartitionCensus::Finish(Walk walk) {
   const Leaf before = std::exchange(leaves_[walk.leaf], walk.small);
   totals_ += {walk.small.all.rows - before.all.rows, walk.small.all.bytes - before.all.bytes};
   if (walk.small.all.rows == 0 && walk.large.empty()) leaves_.erase(walk.leaf);
-  const auto end = large_.upper_bound(LastTokenOf(walk.leaf));
+  const auto end = large_.upper_bound(MerkleTree::LastTokenOf(walk.leaf));
   for (auto large = large_.lower_bound(MerkleTree::FloorOf(walk.leaf)); large != end;
        large = large_.erase(large)) {
     totals_ -= large->second;

@@ -1,5 +1,5 @@
 // Reading blocks beside the commits, and keeping their sums exact.
-#include "storage/row_blocks.h"
+#include "storage/merkle/row_blocks.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,8 +7,8 @@
 
 #include "storage/format/row_key.h"
 #include "storage/format/xxh3.h"
-#include "storage/merkle.h"
-#include "storage/partition_census.h"
+#include "storage/merkle/merkle.h"
+#include "storage/row_cost.h"
 
 namespace gyre {
 namespace {

@@ -21,10 +21,11 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/dead_rows.h"
+#include "storage/counts/dead_rows.h"
 #include "storage/engine.h"
 #include "storage/format/row_totals.h"
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
+#include "storage/row_cost.h"
 
 namespace gyre {
 
@@ -55,11 +56,6 @@ struct RowTally {
     sum -= other.sum;
   }
 };
-
-// What reading a row counts for in a step between two commits, in small rows.
-inline uint64_t CostOfRow(std::string_view record) { return 1 + record.size() / 1024; }
-// The same for a seek. It reads a block from each level, and on a slow disk each of those is a wait.
-inline constexpr uint64_t kCostOfSeek = 64;
 
 // The largest partition that 0.2 allows: it lists all rows of a partition to repair one.
 inline constexpr RowTotals kLimitsOfRelease02 = {.rows = 100'000, .bytes = 1 << 30};

@@ -1,5 +1,5 @@
 // Counting rows from a sample of leaves.
-#include "storage/row_census.h"
+#include "storage/counts/row_census.h"
 
 #include <algorithm>
 #include <cassert>

@@ -57,6 +57,7 @@ class MerkleTree {
   static constexpr uint32_t LeafOf(uint64_t token) { return static_cast<uint32_t>(token >> 48); }
   // The first token of a leaf. REQUIRES: leaf < kMerkleLeaves.
   static constexpr uint64_t FloorOf(uint32_t leaf) { return uint64_t{leaf} << 48; }
+  static constexpr uint64_t LastTokenOf(uint32_t leaf) { return FloorOf(leaf) | (UINT64_MAX >> 16); }
 
   // The sums of no rows.
   MerkleTree();

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 namespace gyre {
 

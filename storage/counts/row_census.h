@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "storage/format/row_totals.h"
-#include "storage/merkle.h"
+#include "storage/merkle/merkle.h"
 
 namespace gyre {
 
