@@ -41,7 +41,7 @@ absl::Status Scrub::Recount(Pace pace, bool one_leaf) {
     // A corrected sum makes anti-entropy fetch lost rows, but also spread deleted ones that are back. A
     // rebuild heals both, so it goes first if it can.
     const auto wrong_sums =
-        store_.damage.obstacle().empty() ? Verifier::WrongSums::kOnlyCount : Verifier::WrongSums::kCorrect;
+        store_.damage.obstacle().empty() ? Verifier::WrongSums::kOnlyCount : Verifier::WrongSums::kReplace;
     const uint64_t differences = found().differences;
     status = store_.disk.Run(
         [&](Store& store) { more = store.VerifySome(verifier_, kScrubRowsPerStep, wrong_sums); });

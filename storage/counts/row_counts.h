@@ -5,7 +5,7 @@
 //   keyspace      counted by                                          saved
 //   ordinary      a RowCensus, which estimates from a sample          no
 //   partitioned   a PartitionCensus, since a sample would miss a      in one batch with the Merkle tree,
-//                 large partition, or count it a thousand times       whose sums show what is still valid
+//                 large partition, or count it a thousand times       and valid where its sums are the same
 //
 // Both read by Merkle leaf, and skip the leaves that the tree knows to be empty.
 #pragma once
@@ -28,13 +28,14 @@
 namespace gyre {
 
 struct LargePartition {
-  TokenTotals place;
-  std::string key;      // one that it has, or had
+  TokenTotals place;    // its keyspace, token and size
+  std::string key;      // a row key that it has or had, as an example
   double fullness = 0;  // 1 at the nearest limit
 };
 
-// It reads the engine, but only the store writes to it. Invariant: it has a census for each tree of the
-// index, and for no other keyspace. Any thread may call the first three methods; the rest is not thread-safe.
+// It reads from the engine, and leaves all writing to the store. Invariant: it has a census for each tree of
+// the index, and for no other keyspace. Any thread may call the first three methods; the rest is not
+// thread-safe.
 class RowCounts {
  public:
   // Starts to count the keyspaces of `merkle`. Both arguments must outlive this.
@@ -42,7 +43,7 @@ class RowCounts {
 
   // By keyspace. One that has not been counted yet is missing.
   std::map<uint32_t, RowTotals> totals() const ABSL_LOCKS_EXCLUDED(mutex_);
-  // Whether totals() covers all rows, and has no estimate.
+  // Whether all known keyspaces are in totals(), and none is an estimate.
   bool totals_are_exact() const ABSL_LOCKS_EXCLUDED(mutex_);
   // Whether a keyspace is missing in totals() because it has no rows, and not for want of a count.
   bool never_held(uint32_t keyspace) const ABSL_LOCKS_EXCLUDED(mutex_);

@@ -22,7 +22,7 @@ struct LeafChange {
 struct CommitChange {
   std::span<const RowWrite> rows;  // The caller of the commit owns them.
   std::vector<LeafChange> leaves;  // LeafChangesOf(rows)
-  SumsNote note = {};              // MerkleIndex::Prepare sets it. It is empty if no tree changes.
+  SumsNote note = {};              // MerkleIndex::Prepare sets it. It may have no keyspaces.
 };
 
 // Ordered by keyspace and leaf, with each leaf once. Hints are left out, and so is a leaf whose sum stays the

@@ -2,14 +2,14 @@
 //
 // A leaf's *sum* is its hash (merkle.h). The sum is either exact or *in doubt*, and no sum in doubt is given
 // out. RecountSome ends a doubt by reading the leaf's rows. Three further sets of leaves protect the next run
-// of the process, or limit the recount. They overlap, and are independent of the doubt:
+// of the process, or limit the recount. A leaf can be in several, and in the first two even if it is exact:
 //
-//   set           a leaf enters it when            and leaves it when        meanwhile
-//   unannounced   the log alone would lead to      a note or a snapshot      the next note puts the leaf in
-//                 a wrong sum                      has been written          doubt for whoever replays it
-//   suspect       a commit to it has failed        the process ends          snapshots save it as in doubt
-//   unreadable    its rows cannot be read          a snapshot is saved, or   RecountSome skips it
-//                                                  a verification begins
+//   set           a leaf enters it when          and leaves it when         meanwhile
+//   unannounced   a commit or a drop fails, or   a note or a snapshot has   the next note puts the leaf in
+//                 its wrong sum is replaced      been written               doubt for whoever replays it
+//   suspect       a commit or a drop fails       the process ends           snapshots save it as in doubt
+//   unreadable    its rows cannot be read        a snapshot is saved, or    RecountSome skips it
+//                                                a verifier is at leaf 0
 //
 // A leaf stays suspect after a recount, because the failed batch may still be in the engine's log. It can
 // then take effect at a crash, or when the engine resumes.
@@ -42,7 +42,8 @@ class KeyspaceTree {
   const LeafSet& suspect() const { return suspect_; }
   // Whether the disk holds a snapshot from which the log's notes lead to this tree.
   bool has_snapshot() const { return has_snapshot_; }
-  // Whether the keyspace's rows are being erased. It is then neither recounted, verified nor saved.
+  // Whether the keyspace's rows are being erased. It is then neither recounted nor verified, and only a
+  // commit saves a snapshot of it.
   bool is_dropping() const { return is_dropping_; }
 
   // Recovery.
@@ -92,7 +93,8 @@ class KeyspaceTree {
   // The leaf was in doubt, or had another sum.
   void OnExactSumFound(uint32_t leaf, const RowHash& exact);
   void OnUnreadable(uint32_t leaf);
-  // The next verification must read all rows of the leaf. A recount may keep its place.
+  // Discards the leaf's partial scan, so that the next pass reads all its rows. A leaf in doubt keeps it for
+  // the recount.
   void OnVerificationAbandoned(uint32_t leaf);
 
  private:

@@ -12,11 +12,11 @@
 //      doubt*. So are those of a keyspace that has rows but no snapshot.
 //   5. RecountSome computes the leaves in doubt from their rows, while the node serves.
 //
-// A failed commit may or may not take effect at the next crash. So its leaves are put in doubt at once, by
-// the next note, and by every later snapshot of this run.
+// A failed commit may or may not take effect at the next crash. So its leaves are put in doubt three times:
+// in memory at once, in the next note, and in every later snapshot of this run.
 //
 // Two replicas compare sums of token ranges (range_sum.h), and then of parts of a leaf (row_blocks.h);
-// server/core/repair/exchange/exchange.h has that protocol.
+// server/core/repair/exchange/comparison.h has that protocol.
 //
 // Source: DeCandia et al., "Dynamo", section 4.7.
 #pragma once
@@ -39,8 +39,8 @@ namespace gyre {
 // The prefix of the snapshots' keys in Table::kMeta. The keyspace follows, as eight hexadecimal digits.
 constexpr std::string_view kMetaSums = "sums/";
 
-// It reads the engine, but only the store writes to it. Invariant: while is_complete(), every keyspace with
-// committed rows has a tree. Not thread-safe, except where a method says so.
+// It reads from the engine, and leaves all writing to the store. Invariant: while is_complete(), every
+// keyspace with committed rows has a tree. Not thread-safe, except where a method says so.
 class MerkleIndex {
  public:
   using Trees = std::map<uint32_t, KeyspaceTree>;  // by keyspace
@@ -71,7 +71,8 @@ class MerkleIndex {
   std::string Prepare(CommitChange& change, std::vector<EngineWrite>& batch);
   void OnCommit(const CommitChange& change);
   void OnCommitFailed(const CommitChange& change);
-  // Keyspaces that were dropped, but whose rows may come back with a failed batch. Add removes one.
+  // Keyspaces that were dropped, but whose rows may come back with a failed batch. A keyspace leaves this set
+  // when it gets a tree again.
   const std::set<uint32_t>& may_return() const { return may_return_; }
   // REQUIRES: may_return() is empty.
   void OnEngineResumed();

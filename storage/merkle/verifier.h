@@ -7,7 +7,7 @@
 //   what a step finds      what it does
 //   the same sum           nothing
 //   a leaf in doubt        ends the doubt
-//   another sum            counts a difference, and corrects the sum if the caller wishes
+//   another sum            counts a difference, and replaces the sum if the caller wishes
 //   unreadable rows        puts the leaf in doubt, remembers the first error, and goes on
 //
 // Store::VerifySome runs the steps, and server/datadir/scrub.h paces them.
@@ -31,13 +31,13 @@ class Verifier {
     uint64_t rows = 0;         // read
     uint64_t differences = 0;  // Leaves with a wrong sum. Those in doubt do not count.
   };
-  enum class WrongSums : uint8_t { kCorrect, kOnlyCount };
+  enum class WrongSums : uint8_t { kReplace, kOnlyCount };
 
   // Starts at that leaf of that keyspace, or else at the next keyspace. REQUIRES: leaf <= kMerkleLeaves.
   explicit Verifier(uint32_t keyspace = 0, uint32_t leaf = 0) : keyspace_(keyspace), leaf_(leaf) {}
 
   // A pass first looks for keyspaces that have rows but no tree (MerkleIndex::ListKeyspaces). A caller that
-  // checks only a few leaves can skip that, by passing OK at once.
+  // checks only a few leaves can skip that, by calling OnKeyspacesListed with OK.
   bool needs_listing() const { return needs_listing_; }
   void OnKeyspacesListed(absl::Status status);
 
@@ -49,7 +49,7 @@ class Verifier {
   };
   // Reads rows for about `cost_max` (row_cost.h). REQUIRES: cost_max > 0, and !needs_listing().
   Step VerifySome(Engine& engine, MerkleIndex& index, uint64_t cost_max, WrongSums wrong_sums);
-  // Must end a pass that is not finished. Otherwise the next pass would skip the rows that this one has read
+  // Call this if you stop a pass early. Otherwise the next pass would skip the rows that this one has read
   // of its last leaf.
   void Abandon(MerkleIndex& index) const;
 

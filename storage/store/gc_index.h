@@ -1,7 +1,7 @@
 // The index of the rows that garbage collection will change, in Table::kCollect, and their number.
 //
 // A row has an entry if it holds a tombstone, a value that expires, or a superseded write. Entries are
-// ordered by the lowest stable cut at which some of that may go, so the collector
+// ordered by the timestamp from which garbage collection may remove some of that, so the collector
 // (server/core/gc/collector.h) never scans the rows themselves.
 //
 // An entry is a function of its row, and changes in the same batch. A failed batch that takes effect at a
@@ -20,7 +20,7 @@
 
 namespace gyre {
 
-// It reads the engine, but only the store writes to it. Not thread-safe, except for entries().
+// It reads from the engine, and leaves all writing to the store. Not thread-safe, except for entries().
 class GcIndex {
  public:
   // Appends to `batch` what `rows` change in the index.

@@ -9,11 +9,11 @@
 //
 //   1. The indexes add their own writes to the batch, and the Merkle index a note for the log.
 //   2. The engine applies all that atomically.
-//   3. Each structure learns of the success or the failure.
+//   3. After a success, all three are updated. After a failure, the affected leaves are put in doubt.
 //
-// A failed batch may still be in the engine's log, and take effect at a later crash. By then garbage
-// collection may have passed its writes, which would replace acknowledged ones. So the next batch writes
-// the affected rows again, with their committed values.
+// A failed batch may still be in the engine's log, and take effect at a crash hours later. Its values were
+// never acknowledged, but would then replace acknowledged ones. So the next batch writes the affected rows
+// again, as the engine holds them then. That leaves out hints, and rows that cannot be read.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -56,28 +56,28 @@ class Store {
   // As Engine::Fetch.
   FetchedRow FetchRow(std::string_view row_key, Engine::Blocks blocks);
 
-  // Writes one batch, as durably as asked. After a failure nothing is applied, but a crash or Resume may
-  // apply it. REQUIRES: row keys are whole (ParseRowKey); each `before` is what the row holds at that moment;
-  // `others` are neither rows nor snapshots.
+  // Writes one batch, as durably as asked. After a failure no read sees the batch, but a crash or Resume may
+  // still apply it. REQUIRES: ParseRowKey accepts the row keys; each `before` is what the row holds at that
+  // moment; `others` are neither rows nor snapshots.
   absl::Status Commit(std::span<const RowWrite> rows, std::span<const EngineWrite> others,
                       Durability durability);
   // Use this instead of Engine::Resume, so that whatever the failed batches touched is counted again.
   absl::Status Resume();
 
-  // Saves the snapshots, and releases the log before them. Call it before the log outgrows what the engine
-  // keeps, and at a clean shutdown.
+  // Saves the snapshots, and releases the log that no tree needs any more. Call it before the log outgrows
+  // what the engine keeps, and at a clean shutdown.
   absl::Status SaveSums();
-  // About how much log a start would replay.
+  // About how much log has been written since SaveSums last succeeded.
   uint64_t bytes_since_save() const { return bytes_since_save_; }
 
   // Background work, in steps between commits.
   // Reads what the three structures do not know, and returns whether more can be read. An unreadable leaf
-  // stays in doubt until the next SaveSums or verification. REQUIRES: cost_max > 0.
+  // stays in doubt, and is tried again after the next SaveSums. REQUIRES: cost_max > 0.
   bool RecountSome(uint64_t cost_max);
   // One step of `verifier`. Returns false when the pass has ended. REQUIRES: cost_max > 0.
   bool VerifySome(Verifier& verifier, uint64_t cost_max,
-                  Verifier::WrongSums wrong_sums = Verifier::WrongSums::kCorrect);
-  // Must end a pass for which VerifySome has not returned false.
+                  Verifier::WrongSums wrong_sums = Verifier::WrongSums::kReplace);
+  // Call this if you stop a pass before VerifySome has returned false.
   void AbandonVerifying(const Verifier& verifier);
   // Erases some rows of a keyspace, and returns true when none is left. The rest is in doubt meanwhile. After
   // a failure or a crash, call it again.
@@ -97,7 +97,7 @@ class Store {
   // Declares the keyspace partitioned, as in RowCounts::OnPartitioned. That is not saved, so say it after
   // each start.
   void CountPartitions(uint32_t keyspace, RowTotals limits);
-  // Its events are for the store alone.
+  // Only the store may call its On... methods.
   RowCounts& counts() { return counts_; }
   const RowCounts& counts() const { return counts_; }
   // As GcIndex::entries.

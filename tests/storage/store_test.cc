@@ -54,6 +54,15 @@ TEST_F(StoreTest, AnEmptyStoreSumsToNothing) {
   EXPECT_TRUE(store_->SaveSums().ok());
 }
 
+// The log is released afterwards, and here no snapshot's own write syncs it.
+TEST_F(StoreTest, SavingTheSumsFirstSyncsEarlierCommits) {
+  const EngineWrite fact = {Table::kMeta, "fact", Bytes("kept")};
+  ASSERT_TRUE(store_->Commit({}, {&fact, 1}, Durability::kMemory).ok());
+  ASSERT_TRUE(store_->SaveSums().ok());
+  Restart(CrashKind::kPower);
+  EXPECT_EQ(engine_.Get(Table::kMeta, "fact").value_or("lost"), "kept");
+}
+
 TEST_F(StoreTest, SumsFollowEveryCommit) {
   for (int i = 0; i < 100; ++i) {
     ASSERT_TRUE(Commit().ok());
