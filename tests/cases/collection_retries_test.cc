@@ -37,6 +37,22 @@ TEST(CollectionRetries, AnUnreadableTombstoneIsCollectedOnceItCanBeRead) {
   EXPECT_EQ(c.RowsOnDisk(0), 0u);
 }
 
+// The superseded write gives the row an index entry long before its value expires.
+TEST(CollectionRetries, AValueThatExpiresLaterIsErasedWhileADiskIsFull) {
+  ScriptedCluster c;
+  c.node(2).FillDisk(StoreHealth::Takes::kDeletes);
+  c.Run(Seconds(2));
+  c.Put(0, {.key = "cart", .value = "milk", .write_id = {1, 1}});
+  c.Put(0, {.key = "cart", .value = "tea", .ttl_ms = 40'000, .write_id = {1, 2}});
+  c.Put(0, {.key = "lasting", .value = "bread"});
+  c.Run(Seconds(30));
+  ASSERT_EQ(c.OnDisk(0, "cart").versions.size(), 1u);
+  ASSERT_EQ(c.OnDisk(0, "cart").superseded.size(), 1u);
+
+  EXPECT_TRUE(c.RunUntil([&] { return c.OnDisk(0, "cart").tombstone() && c.OnDisk(1, "cart").tombstone(); }));
+  EXPECT_EQ(c.OnDisk(0, "cart").superseded.size(), 1u) << "the stable cut has not passed it";
+}
+
 // Both replicas start from older copies of their disks. A's copy has collected a tombstone that B's still
 // holds. A gets the tombstone back, and must keep it until one of the two has a stable cut again.
 TEST(CollectionRetries, AnOldTombstoneThatArrivesDuringARefillIsCollectedAfterwards) {

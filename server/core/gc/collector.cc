@@ -8,7 +8,8 @@
 namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
-  if (is_idle() || reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
+  const std::optional<Micros> due_at = next_deadline();
+  if (!due_at || turn.view() == nullptr || turn.now.steady < *due_at) return;
   if (replica_.disk_is_behind() || !replica_.disk().health().ok()) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
@@ -16,17 +17,25 @@ void Collector::Tick(const Turn& turn) {
   if (target_ == 0) {
     if (std::exchange(missed_, false)) {
       done_to_ = done_before_;
+      swept_once_to_ = swept_to_ = 0;
       next_at_ = turn.now.steady + kMissedAgainAfter;
       return;
     }
     target_ = limit();
-    done_before_ = std::max(done_before_, left_to_other());
+    const bool sweeps = needs_sweep() && turn.now.steady >= next_sweep_at_;
+    sweep_began_ = sweeps ? std::optional(turn.now.steady) : std::nullopt;
+    done_before_ = std::max(sweeps ? 0 : done_before_, left_to_other());
     partly_ = !is_early_ && replica_.row_cuts().lacks_gc_watermark();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
     NextKeyspace(turn);
   }
   if (keyspaces_.empty()) {
+    if (sweep_began_) {
+      swept_to_ = std::exchange(swept_once_to_, target_);
+      const Micros rest = {9 * (turn.now.steady - *sweep_began_).value};
+      next_sweep_at_ = turn.now.steady + std::max(rest, kSweepsApartMin);
+    }
     done_before_ = std::exchange(done_to_, std::exchange(target_, 0));
     if (!partly_) return;
     StartOver();
@@ -74,7 +83,7 @@ void Collector::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page
 
 std::optional<Micros> Collector::next_deadline() const {
   if (is_idle() || reads()) return std::nullopt;
-  return next_at_;
+  return only_sweeps() ? std::max(next_at_, next_sweep_at_) : next_at_;
 }
 
 void Collector::OnErased(const Turn& turn, const RowErased& answer) {

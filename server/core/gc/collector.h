@@ -5,7 +5,9 @@
 // lasts.
 //
 // A second instance walks the part above the GC watermark, while Cuts::expired is higher. It finds the values
-// that may be erased early, and passes over the tombstones.
+// that may be erased early, and passes over the tombstones. A row is indexed only by its lowest cut, so one
+// that it has passed may hold a value that expires later. It therefore also *sweeps* that whole part again,
+// for at most a tenth of the time. Otherwise replicas could keep different rows, which compare as equal.
 //
 // A value driven by its node. One page is under way at a time, with its rows: that is the budget.
 #pragma once
@@ -37,7 +39,7 @@ class Collector final : public BackgroundJob {
   void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
   void OnErased(const Turn& turn, const RowErased& answer) override;
   // A commit failed: rows that were collected may still be there.
-  void StartOver() { target_ = done_to_ = done_before_ = 0; }
+  void StartOver() { target_ = done_to_ = done_before_ = swept_once_to_ = swept_to_ = 0; }
 
  private:
   static constexpr uint32_t kPageRows = 1000;
@@ -46,6 +48,7 @@ class Collector final : public BackgroundJob {
   static constexpr Micros kRetryAfter = Millis(500);
   static constexpr Micros kMissedAgainAfter = Seconds(10);
   static constexpr Micros kPartlyAgainAfter = Seconds(2);
+  static constexpr Micros kSweepsApartMin = Seconds(2);
 
   // A row whose turn has come.
   struct Due {
@@ -56,7 +59,9 @@ class Collector final : public BackgroundJob {
   uint64_t limit() const { return is_early_ ? replica_.cuts().expired : replica_.cuts().gc_watermark; }
   uint64_t left_to_other() const { return is_early_ ? replica_.cuts().gc_watermark : 0; }
   bool due() const { return limit() > std::max(done_to_, left_to_other()); }
-  bool is_idle() const { return target_ == 0 && !missed_ && !due(); }
+  bool needs_sweep() const { return is_early_ && limit() > std::max(swept_to_, left_to_other()); }
+  bool only_sweeps() const { return target_ == 0 && !missed_ && !due(); }
+  bool is_idle() const { return only_sweeps() && !needs_sweep(); }
   bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
 
@@ -73,6 +78,12 @@ class Collector final : public BackgroundJob {
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
   bool partly_ = false;  // rows below the target may have to stay, and more may come (RowCuts::ForCollection)
   std::map<OpId, Due> rows_;
+
+  // Sweeps. A cut counts as swept after two of them, because a commit may have come too late for the first.
+  uint64_t swept_once_to_ = 0;
+  uint64_t swept_to_ = 0;
+  std::optional<Micros> sweep_began_;  // Set if the pass under way is a sweep.
+  Micros next_sweep_at_;
 };
 
 }  // namespace gyre
