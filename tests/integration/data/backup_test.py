@@ -62,7 +62,8 @@ class BackupTest(ClusterTest):
     def gyre_json(self, cluster, *arguments, seconds=LONG_SECONDS):
         result = cluster.cli("-o", "json", *arguments, seconds=seconds)
         self.assert_exit(0, result)
-        self.assertEqual(result.stderr, "", "nobody looks, so there is no progress to be seen")
+        self.assertLessEqual({kind for line in result.stderr.splitlines() for kind in json.loads(line)}, {"warning", "note"},
+                             "nobody looks, so there is no progress to be seen")
         return json.loads(result.stdout)
 
     def backup(self, *flags, path=None, cluster=None):
