@@ -55,7 +55,7 @@ std::vector<LeafChange> LeafChangesOf(std::span<const RowWrite> rows) {
   size_t kept = 0;
   for (size_t i = 0; i < changes.size();) {
     LeafChange total = changes[i];
-    while (++i < changes.size() && PlaceOf(changes[i]) == PlaceOf(total)) Add(total, changes[i]);
+    for (++i; i < changes.size() && PlaceOf(changes[i]) == PlaceOf(total); ++i) Add(total, changes[i]);
     if (total.sum != RowHash{}) changes[kept++] = total;
   }
   changes.resize(kept);

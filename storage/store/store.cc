@@ -38,7 +38,7 @@ void Expect(std::span<const RowWrite> rows) {
       if (row.after != nullptr) visit(*row.after);
     }
   };
-  each([](const std::string& record) { Prefetch(&record, sizeof record); });
+  each([](const std::string& record) { Prefetch(&record, sizeof(std::string)); });
   each(PrefetchRecord);
 }
 
@@ -208,8 +208,7 @@ absl::StatusOr<bool> Store::DropSome(uint32_t keyspace) {
   gc_index_.StartRecount();
   drops_.erase(keyspace);
   // A commit during the drop has left another snapshot.
-  const absl::Status status =
-      is_done.ok() && tree.has_snapshot() ? EraseSnapshots(keyspace) : is_done.status();
+  absl::Status status = is_done.ok() && tree.has_snapshot() ? EraseSnapshots(keyspace) : is_done.status();
   if (!status.ok()) {
     tree.OnDropFailed();
     counts_.OnDropFailed(keyspace);

@@ -42,7 +42,7 @@ TEST(CollectionRetries, AValueThatExpiresLaterIsErasedWhileADiskIsFull) {
   ScriptedCluster c;
   c.node(2).FillDisk(StoreHealth::Takes::kDeletes);
   c.Run(Seconds(2));
-  c.Put(0, {.key = "cart", .value = "milk", .write_id = {1, 1}});
+  c.Put(0, {.key = "cart", .value = "milk", .write_id = {1, 1}, .retry = true});
   c.Put(0, {.key = "cart", .value = "tea", .ttl_ms = 40'000, .write_id = {1, 2}});
   c.Put(0, {.key = "lasting", .value = "bread"});
   c.Run(Seconds(30));

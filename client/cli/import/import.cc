@@ -134,8 +134,8 @@ void Import::Finish(const absl::Status& ended, const Json& remarks) {
   calls_.LookAtAll();
   progress_.Clear();
   if (failures_.count() > Failures::kShown && rejects_ == nullptr) {
-    session_.Note(absl::StrCat("the first ", Failures::kShown, " of ", failures_.count(),
-                               " failures are shown; --rejects FILE keeps all, to be imported again"));
+    session_.Narrate(absl::StrCat("the first ", Failures::kShown, " of ", failures_.count(),
+                                  " failures are shown; --rejects FILE keeps all, to be imported again"));
   }
   if (session_.json) {
     Json json = {{"imported", imported_}, {"failed", failures_.count()}};

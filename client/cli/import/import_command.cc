@@ -158,8 +158,8 @@ class Importing {
     const bool goes_on = place_ && may_go_on && (!rejects_kept_ || place_->Save(RowsOf(import)));
     if (place_ && !goes_on) place_->Remove();
     if (goes_on) {
-      session_.Note(absl::StrCat("the same command with --resume continues after row ", RowsOf(import).done,
-                                 " of ", flags_.path));
+      session_.Narrate(absl::StrCat("the same command with --resume continues after row ",
+                                    RowsOf(import).done, " of ", flags_.path));
     }
     if (rejects_ == nullptr) return;
     if (goes_on) return rejects_->Leave();

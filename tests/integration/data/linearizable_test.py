@@ -25,7 +25,7 @@ class Linearizable(ClusterTest):
     def gyre(self, command, code=0, cluster=None):
         result = (cluster or self.cluster).cli("-k", "names", "-o", "json", *command.split())
         self.assertEqual(result.code, code, result)
-        return json.loads(result.stdout or result.stderr)
+        return json.loads(result.stdout or result.stderr.splitlines()[-1])
 
     def test_a_condition_says_what_is_there_instead(self):
         first = self.gyre("put ada 1 --if-absent")["version"]

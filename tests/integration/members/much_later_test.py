@@ -34,7 +34,11 @@ class MuchLater(unittest.TestCase):
         change(cluster, "--remove", old, nodes=others, flags=())
         wait_until("the rebalance has ended", lambda: all(node.topology().active_layouts == 1 for node in others), 60)
         wait_until("a heartbeat has followed", lambda: others[0].metric("gyre_stable_cut_is_suspended") == 1)
+        for node in others:  # To them the jump is a pause anyway, after which they refuse writes for a second.
+            node.pause()
         self.clocks.advance(2 * HOUR)
+        for node in others:
+            node.resume()
         cluster.wait_connected(others)
         wait_collected(cluster)
 

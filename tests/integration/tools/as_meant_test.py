@@ -172,7 +172,8 @@ class CommandLine(Caller):
                  "keyspace default has no keys with these names; check the list and -k"),
                 (["--prefix", "bulk*", "--yes"], b"", b"deleted 0\n", 'keyspace default has no keys that begin with "bulk*"')):
             self.assertEqual(self.assert_warns("nothing was deleted: " + why, "delete", *flags, stdin=stdin), said)
-            self.assert_warns(None, "-o", "json", "delete", *flags, stdin=stdin)
+            self.assertEqual(json.loads(self.cluster.cli("-o", "json", "delete", *flags, stdin=stdin).stderr),
+                             {"warning": {"message": "nothing was deleted: " + why}})
         for flags in (["--from", "-"], ["--prefix", "bulk", "--yes"]):
             self.gyre("put", "bulk", "v")
             self.assert_warns(None, "delete", *flags, stdin=b"bulk\nbulk-absent\n")

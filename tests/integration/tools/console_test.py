@@ -233,7 +233,6 @@ class InABrowser(unittest.TestCase):
         cluster = self.enterContext(SecuredCluster(3))
         node = cluster.nodes[1]
         self.assertEqual([node.http(path)[0] for path in ("/", "/api/cluster", "/api/keys")], [403, 404, 404])
-        self.assertEqual(cluster.cli("console", user=cluster.authority.user("client", "app")).code, 7)
         self.watch(cluster, *cluster.authority.flags(cluster.admin))
         cluster.authority.make("node", node.id, "127.0.0.1", "--days", "1")
         self.names(f"({node.id[:8]}) has a certificate that expires in 24 hours", f"certs node {node.id} 127.0.0.1")
@@ -243,6 +242,8 @@ class InABrowser(unittest.TestCase):
         cluster.nodes[2].kill()
         self.names(f"({cluster.nodes[2].id[:8]}) is down", "has a certificate")
         self.inspect("certificate-killed", "overview")
+        # This comes last, because the status reports the denied call.
+        self.assertEqual(cluster.cli("console", user=cluster.authority.user("client", "app")).code, 7)
 
     def test_a_thousand_nodes_and_a_console_that_ends(self):
         _, endpoint, _ = self.enterContext(large_cluster())

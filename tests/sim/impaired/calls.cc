@@ -1,4 +1,5 @@
 // Plain calls arrive at a steady rate, and nobody retries them.
+#include <absl/strings/str_cat.h>
 #include <string>
 
 #include "tests/sim/impaired/impaired.h"
@@ -87,9 +88,9 @@ void PlayCallsBesideImpairedNode(CalmCluster& cluster) {
       --*unanswered;
       world.Add(Count::kCallsDue);
       if (result.status.ok()) return;
-      world.Violated(cluster.node(sick).name() + " " + impairment.what + ". After " +
-                     std::to_string(sent.value / 1000) + " ms, a call for " + keyspace + "/" + key +
-                     " through " + cluster.node(node).name() + " fails: " + result.status.ToString());
+      world.Violated(absl::StrCat(cluster.node(sick).name(), " ", impairment.what, ". After ",
+                                  sent.value / 1000, " ms, a call for ", keyspace, "/", key, " through ",
+                                  cluster.node(node).name(), " fails: ", result.status.ToString()));
     };
     cluster.Send(node, AnyPlainCall(random, keyspace, key), judge, impairment.timeout);
   }
