@@ -140,7 +140,8 @@ void RowBlocks::Change(const RowWrite& row) {
   const auto behind = kept_.upper_bound(row.row_key);
   if (behind == kept_.begin() || std::prev(behind)->second.end <= row.row_key) return;
   Kept& block = std::prev(behind)->second;
-  block.sum += RowTally::OfChange(row.row_key, row.before, row.after).sum;
+  if (row.after) block.sum += HashRow(row.row_key, *row.after);
+  if (row.before) block.sum -= HashRow(row.row_key, *row.before);
   block.cost += (row.after ? CostOfRow(*row.after) : 0) - (row.before ? CostOfRow(*row.before) : 0);
   // A block that was read while the engine took this batch may have had the change already.
   if (block.batch == batch_ || block.cost > kOvergrownCost) Erase(std::prev(behind));
