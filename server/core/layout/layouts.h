@@ -36,6 +36,25 @@ enum class Witnesses : uint8_t {
   kNeighbours,  // that, and all its neighbours together give it a vote for good
 };
 
+// Where a node stands in its life as a member. Every node derives this from its layouts; it is never stored.
+// A plan starts each rebalance, and the arrows out of kJoining and kLeaving are its end or its abort.
+//
+//   kNonMember ──▶ kJoining ──▶ kNormal ◀──▶ kLeaving ──▶ kLeft
+//       ▲              │
+//       └─ kJoinAborted ◀┘
+//
+// The founders of a cluster begin in kNormal, and a change that moves no data skips kJoining or kLeaving.
+// Being *declared dead* (Layouts::GaveUp) is independent of the state, because a dead member keeps its
+// tokens.
+enum class MemberState : uint8_t {
+  kNonMember,    // It has no tokens. A plan may add it.
+  kJoining,      // It has tokens only in the new layout of a rebalance, and fetches its rows.
+  kNormal,       // It has tokens in the newest layout, and is not joining.
+  kLeaving,      // It has tokens only in the old layout of a rebalance, and still serves its rows.
+  kJoinAborted,  // It hands back the rows that it received while it was joining.
+  kLeft,         // It was removed, and never joins again. It may still have rows to hand over.
+};
+
 struct SharedMachines;
 
 struct Layouts {
@@ -82,15 +101,35 @@ struct Layouts {
   bool GaveUp(NodeId node) const { return view != nullptr && view->layout.GaveUp(node); }
   // A take-over is about to give it up, so a row that it confirms is not safe.
   bool Abandons(NodeId node) const { return !kept.empty() && !std::ranges::binary_search(kept, node); }
-  // The rebalance under way makes it a member.
-  bool Joins(NodeId node) const {
-    return moving() && !view->layout.abort && other->ring.IndexOf(node) < 0 && view->ring.IndexOf(node) >= 0;
+  // Before the cluster has formed, every node is kNonMember.
+  MemberState StateOf(NodeId node) const {
+    if (view == nullptr) return MemberState::kNonMember;
+    const bool in_other = moving() && other->ring.IndexOf(node) >= 0;
+    if (view->ring.IndexOf(node) >= 0)
+      return moving() && !in_other && !view->layout.abort ? MemberState::kJoining : MemberState::kNormal;
+    if (std::ranges::binary_search(view->layout.removed, node))
+      return in_other ? MemberState::kLeaving : MemberState::kLeft;
+    return in_other || std::ranges::binary_search(turned_back, node) ? MemberState::kJoinAborted
+                                                                     : MemberState::kNonMember;
+  }
+  // Every write asks this, so it is quick while no data moves.
+  bool Joins(NodeId node) const { return moving() && StateOf(node) == MemberState::kJoining; }
+  // Whether a plan has taken the node out, even if the rebalance is still under way.
+  bool WasRemoved(NodeId node) const {
+    const MemberState state = StateOf(node);
+    return state == MemberState::kLeaving || state == MemberState::kLeft;
+  }
+  // Whether the node has never completed a join, and is not joining now.
+  bool IsOutsider(NodeId node) const {
+    const MemberState state = StateOf(node);
+    return state == MemberState::kNonMember || state == MemberState::kJoinAborted;
+  }
+  // Whether the node is in no active layout, and never will be again.
+  bool IsFormerMember(NodeId node) const {
+    return StateOf(node) == MemberState::kLeft || (GaveUp(node) && !HasMember(node));
   }
   // It may exchange rows with the members: it is one, or hands over what it got as one.
-  bool MayLink(NodeId node) const {
-    return !GaveUp(node) && (HasMember(node) || std::ranges::binary_search(view->layout.removed, node) ||
-                             std::ranges::binary_search(turned_back, node));
-  }
+  bool MayLink(NodeId node) const { return !GaveUp(node) && StateOf(node) != MemberState::kNonMember; }
   // It answers all reads as the only member, while former members still have rows to offer it.
   bool OthersHandOverAllTo(NodeId node) const {
     return cut_rests() && !reads_other && view->layout.members.size() == 1 && view->ring.IndexOf(node) >= 0;

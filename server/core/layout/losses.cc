@@ -356,7 +356,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
     if (!IsIn(participants, node) && IsIn(layouts.turned_back, node))
       return absl::InvalidArgumentError(
           NodeName(node) + " is not a member, because its join was aborted; to end the wait for it, stop it");
-    if (!IsIn(participants, node) && !IsIn(layout.removed, node)) {
+    if (!IsIn(participants, node) && !layouts.WasRemoved(node)) {
       return absl::InvalidArgumentError(NodeName(node) +
                                         " is not a member, so nobody waits for it; see gyre cluster status");
     }

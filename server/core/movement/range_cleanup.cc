@@ -149,8 +149,7 @@ void RangeCleanup::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome)
 
 void RangeCleanup::BeginErasing(const Turn& turn) {
   // A node that was removed while it was down exits once all is offered, and its directory goes as a whole.
-  const bool exits =
-      std::ranges::binary_search(turn.view()->layout.removed, turn.self) && !turn.layouts.confirmed;
+  const bool exits = turn.layouts.WasRemoved(turn.self) && !turn.layouts.confirmed;
   if (exits) return FinishRange();
   replica_.clock().Retire();  // It will no longer know which dots it has assigned to these rows.
   replica_.state().OnCleanupBegun();

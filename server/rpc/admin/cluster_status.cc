@@ -52,8 +52,8 @@ void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
   const Layouts layouts = outlook.state.layouts();
   const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
   std::set<NodeId> leavers(layouts.leaving.begin(), layouts.leaving.end());
-  for (const NodeId node : layouts.view->layout.removed) {
-    if (!layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
+  for (const auto& [node, info] : *known) {
+    if (layouts.StateOf(node) == MemberState::kLeft) leavers.insert(node);
   }
   for (const NodeId node : leavers) {
     v1::Leaver& to = *status.add_leavers();

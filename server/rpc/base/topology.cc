@@ -47,9 +47,7 @@ constexpr Micros kUnheardAfter = Seconds(10);
 
 Liveness LivenessOf(const Outlook& outlook, NodeId id) {
   const Layouts layouts = outlook.state.layouts();
-  const auto is_linked = [&] {
-    return layouts.HasMember(id) || std::ranges::binary_search(layouts.view->layout.removed, id);
-  };
+  const auto is_linked = [&] { return layouts.HasMember(id) || layouts.WasRemoved(id); };
   if (layouts.GaveUp(id)) return {};
   if (id == outlook.self || (layouts.view != nullptr && is_linked())) return outlook.liveness(id);
   const std::optional<Micros> heard = outlook.state.heard(id);
@@ -127,7 +125,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail
   for (const auto& [id, info] : *known) {
     if (view != nullptr && (layouts.HasMember(id) || layouts.GaveUp(id))) continue;
     // One that has left is known only while it hands over what is left with it.
-    if (view == nullptr || !std::ranges::binary_search(view->layout.removed, id)) add(id);
+    if (!layouts.WasRemoved(id)) add(id);
   }
   const NodeInfoValue* const self = Find(*known, outlook.self);
   if (self != nullptr && (view == nullptr || view->ring.IndexOf(outlook.self) < 0))

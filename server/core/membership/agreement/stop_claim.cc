@@ -149,7 +149,8 @@ absl::Status StopClaim::Verdict() const {
   if (!known_.view()) return absl::OkStatus();
   const Layouts& layouts = known_.layouts();
   if (!layouts.HasMember(known_.self())) {
-    if (known_.HasLeft(known_.self()) ? departure_.may_be_stopped() : !known_.lane.holds_data)
+    if (known_.layouts().IsFormerMember(known_.self()) ? departure_.may_be_stopped()
+                                                       : !known_.lane.holds_data)
       return absl::OkStatus();
     return absl::FailedPreconditionError("it is no member any more, but still hands over its data");
   }

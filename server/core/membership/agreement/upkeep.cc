@@ -75,10 +75,8 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) {
   // After an operator went back from a change nobody undoes that by himself.
   if (!auto_join_ || known_.view()->layout.abort || RankAmongLiving() > 0) return std::nullopt;
   if (known_.view()->ring.IndexOf(known_.self()) < 0) return std::nullopt;
-  const std::vector<NodeId>& removed = known_.view()->layout.removed;
   for (const auto& [id, info] : known_.book.nodes()) {
-    if (id == known_.self() || known_.view()->ring.IndexOf(id) >= 0 ||
-        std::ranges::binary_search(removed, id) || known_.layouts().GaveUp(id) ||
+    if (!known_.layouts().IsOutsider(id) || known_.layouts().GaveUp(id) ||
         Predates(feature::kServing, info.facts.version))
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);

@@ -14,11 +14,6 @@ control::LayoutPush Knowledge::Push() const {
 
 bool Knowledge::IsVoter() const { return std::ranges::binary_search(view()->layout.voters, self()); }
 
-bool Knowledge::HasLeft(NodeId node) const {
-  if (!view() || layouts().HasMember(node)) return false;
-  return std::ranges::binary_search(view()->layout.removed, node) || layouts().GaveUp(node);
-}
-
 bool Knowledge::HasRunFor(Micros time) const {
   return book.self().heartbeat >= static_cast<uint64_t>(time.value / FailureDetector::kRound.value);
 }

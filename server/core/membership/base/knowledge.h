@@ -32,8 +32,6 @@ struct Knowledge {
   control::LayoutPush Push() const;
   // REQUIRES: view().
   bool IsVoter() const;
-  // It was a member, is none of any active layout, and never will be again.
-  bool HasLeft(NodeId node) const;
   // By this node's rounds of gossip, which come no faster than the clock.
   bool HasRunFor(Micros time) const;
   // Each member has told a version with the feature, and no other node one without it. Nodes that are given

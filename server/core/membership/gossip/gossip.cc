@@ -98,10 +98,8 @@ void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_
   round_at_ = now.steady + (known_.view() ? FailureDetector::kRound : kGreetEvery);
   facts_.layout_epoch = known_.epoch();
   facts_.layout_vote_lost = known_.view() && known_.IsVoter() && votes_.Abstains();
-  if (known_.view() && known_.view()->ring.IndexOf(known_.self()) < 0 &&
-      !std::ranges::binary_search(known_.view()->layout.removed, known_.self()))
-    facts_.dropping = known_.lane.holds_data;
-  if (known_.HasLeft(known_.self())) facts_.dropping = !departure_.handed_over();
+  if (known_.view() && known_.layouts().IsOutsider(known_.self())) facts_.dropping = known_.lane.holds_data;
+  if (known_.layouts().IsFormerMember(known_.self())) facts_.dropping = !departure_.handed_over();
   facts_.stop_claimed_by = stop_claimed_by;
   const bool claim_changed = known_.book.self().facts.stop_claimed_by != stop_claimed_by;
   known_.book.Beat(now.steady, facts_);
@@ -214,7 +212,7 @@ void Gossip::Merge(Now now, const control::Hello& hello, MembershipOutbox& out) 
   const NodeInfoValue& sender = hello.known.front();
   const size_t told = std::min(hello.known.size(), control::Hello::kKnownMax);
   for (size_t i = 0; i < told; ++i) {
-    if (i > 0 && known_.HasLeft(hello.known[i].id)) continue;
+    if (i > 0 && known_.layouts().IsFormerMember(hello.known[i].id)) continue;
     known_.book.Merge(now.steady, hello.known[i], /*forming=*/!known_.view(),
                       /*stale_counts=*/hello.brief && i > 0);
   }
@@ -272,7 +270,7 @@ void Gossip::AskForEpoch(const std::set<NodeId>& nodes, MembershipOutbox& out) {
 void Gossip::TellSteps(MembershipOutbox& out) {
   std::vector<const NodeInfoValue*> others;
   for (const auto& [id, info] : known_.book.nodes()) {
-    if (id != known_.self() && !known_.HasLeft(id) && known_.layouts().HasMember(id)) others.push_back(&info);
+    if (id != known_.self() && known_.layouts().HasMember(id)) others.push_back(&info);
   }
   const control::Hello hello = MakeHello(/*answer_wanted=*/false);
   for (size_t i = 0; i < kTellStepsAtOnce && !others.empty(); ++i) {

@@ -23,7 +23,8 @@ void Belonging::Doubt() {
   const bool has_others =
       std::ranges::any_of(known_.view()->layout.members, is_other) ||
       (known_.moves.moving() && std::ranges::any_of(known_.moves.other()->layout.members, is_other));
-  if (known_.HasLeft(known_.self()) || (known_.layouts().HasMember(known_.self()) && has_others))
+  if (known_.layouts().IsFormerMember(known_.self()) ||
+      (known_.layouts().HasMember(known_.self()) && has_others))
     known_.moves.SetConfirmed(false);
 }
 
@@ -56,7 +57,7 @@ void Belonging::HeardOfItself(Now now, const control::Hello& hello, MembershipOu
 }
 
 void Belonging::HeardWhatItKnows(Now now, NodeId from, const control::Hello& hello) {
-  if (!known_.view() || known_.layouts().confirmed || known_.HasLeft(known_.self()) ||
+  if (!known_.view() || known_.layouts().confirmed || known_.layouts().IsFormerMember(known_.self()) ||
       known_.layouts().GaveUp(known_.self()) || twin_.known() || lost_side_.must_stop())
     return;
   if (hello.layout_epoch > known_.epoch()) confirm_at_ = now.steady + kAlone;  // its layout is on its way
@@ -76,7 +77,9 @@ bool Belonging::Asks(Now now) const {
 }
 
 void Belonging::Tick(Now now, MembershipOutbox& out) {
-  if (!known_.view() || known_.HasLeft(known_.self()) || known_.layouts().GaveUp(known_.self())) return;
+  if (!known_.view() || known_.layouts().IsFormerMember(known_.self()) ||
+      known_.layouts().GaveUp(known_.self()))
+    return;
   // Who is believed instead may confirm writes that this one would supersede without having seen them.
   if (twin_.known() || lost_side_.must_stop()) return known_.moves.SetConfirmed(false);
   if (known_.layouts().confirmed) return;

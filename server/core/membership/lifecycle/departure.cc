@@ -55,9 +55,9 @@ bool Departure::Notice(Now now, MembershipOutbox& out) {
     out.removed = removed();
     return false;
   }
-  if (!known_.HasLeft(known_.self())) {
-    left_in_order_ = known_.layouts().confirmed &&
-                     std::ranges::binary_search(known_.view()->layout.removed, known_.self());
+  if (!known_.layouts().IsFormerMember(known_.self())) {
+    left_in_order_ =
+        known_.layouts().confirmed && known_.layouts().StateOf(known_.self()) == MemberState::kLeaving;
     return false;
   }
   if (!left_in_order_ && !std::exchange(late_said_, true)) {
@@ -102,7 +102,7 @@ std::string Departure::removed() const {
            "forgotten. " +
            kMayHoldOnlyCopy;
   }
-  if (!handed_over_ || !known_.HasLeft(known_.self())) return "";
+  if (!handed_over_ || !known_.layouts().IsFormerMember(known_.self())) return "";
   const std::string removed = "this node (" + ToString(known_.self()) +
                               ") was removed from the cluster, as the layout of epoch " +
                               std::to_string(known_.epoch()) + " says, ";

@@ -28,10 +28,12 @@ absl::Status LeaverWatch::Load(const Persisted& persisted) {
 void LeaverWatch::LayoutsChanged(Now now) {
   for (const NodeId node : known_.view()->layout.given_up) {
     leavers_.GivenUp(node);
-    if (node != known_.self() && known_.HasLeft(node)) known_.book.Forget(node);
+    if (node != known_.self() && known_.layouts().IsFormerMember(node)) known_.book.Forget(node);
   }
   for (const NodeId node : known_.view()->layout.removed) {
-    if (node == known_.self() || !known_.HasLeft(node) || !known_.book.nodes().contains(node)) continue;
+    if (node == known_.self() || !known_.layouts().IsFormerMember(node) ||
+        !known_.book.nodes().contains(node))
+      continue;
     if (std::ranges::binary_search(known_.view()->layout.lost, node)) {
       known_.book.Forget(node);
     } else {
@@ -43,7 +45,7 @@ void LeaverWatch::LayoutsChanged(Now now) {
 
 void LeaverWatch::Heard(Now now, const control::Hello& hello) {
   const NodeInfoValue& sender = hello.known.front();
-  if (known_.HasLeft(sender.id)) {
+  if (known_.layouts().IsFormerMember(sender.id)) {
     const NodeFactsValue& facts = sender.facts;
     leavers_.Heard(now.steady, sender.id,
                    facts.dropping || !facts.hints_for.empty() || facts.layout_epoch != known_.epoch());
@@ -51,7 +53,7 @@ void LeaverWatch::Heard(Now now, const control::Hello& hello) {
   const size_t told = std::min(hello.handed_over.size(), Leavers::kToldMax);
   for (size_t i = 0; i < told; ++i) {
     const NodeId node = hello.handed_over[i];
-    if (node != known_.self() && known_.HasLeft(node) && !known_.layouts().GaveUp(node))
+    if (node != known_.self() && known_.layouts().IsFormerMember(node) && !known_.layouts().GaveUp(node))
       leavers_.HandedOver(now.steady, node);
   }
   known_.moves.SetLeaving(leavers_.leaving());
@@ -74,7 +76,7 @@ void LeaverWatch::Forget(Now now) {
   const std::vector<NodeId> awaited = leavers_.leaving();
   std::vector<NodeId> silent;
   for (const auto& [id, info] : known_.book.nodes()) {
-    if (id == known_.self() || !known_.HasLeft(id)) continue;
+    if (id == known_.self() || !known_.layouts().IsFormerMember(id)) continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kForgetAfter) silent.push_back(id);
   }
@@ -89,9 +91,7 @@ void LeaverWatch::Forget(Now now) {
 void LeaverWatch::NoteTurnedBack(Now now) {
   std::vector<NodeId> nodes;
   for (const auto& [id, info] : known_.book.nodes()) {
-    if (!info.facts.dropping || known_.view()->ring.IndexOf(id) >= 0 || known_.layouts().GaveUp(id) ||
-        std::ranges::binary_search(known_.view()->layout.removed, id))
-      continue;
+    if (!info.facts.dropping || !known_.layouts().IsOutsider(id) || known_.layouts().GaveUp(id)) continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (heard && now.steady - *heard < kTurnedBackPatience) nodes.push_back(id);
   }

@@ -34,7 +34,9 @@ bool LostSide::is_superseded() const {
   if (!proof_) return false;
   if (!known_.view()) return true;
   // Voters that joined the other side later are unknown here, and cannot be declared dead.
-  const auto is_dead = [&](NodeId node) { return known_.layouts().GaveUp(node) || known_.HasLeft(node); };
+  const auto is_dead = [&](NodeId node) {
+    return known_.layouts().GaveUp(node) || known_.layouts().IsFormerMember(node);
+  };
   const auto remains = [&](NodeId node) { return known_.layouts().HasMember(node) && !is_dead(node); };
   return proof_->Succeeds(known_.view()->layout.cluster_id) &&
          (std::ranges::none_of(proof_->voters, is_dead) || std::ranges::any_of(proof_->voters, remains));
