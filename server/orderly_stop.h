@@ -3,7 +3,7 @@
 // A node stops whenever it is told to. Whether it may stop now is for the operator to ask first:
 // - For a member, `gyre cluster claim-stop` answers that, also during a rebalance. The rule is in
 //   ring/stop_rule.h.
-// - A node that was removed may stop once it has handed over all that it had (departure.h).
+// - A node that was removed may stop once it has handed over all that it had (local_member.h).
 #pragma once
 
 #include "server/rpc/base/backend.h"

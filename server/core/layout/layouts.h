@@ -65,10 +65,10 @@ struct Layouts {
   bool reads_other = false;   // reads go by `other`, which is complete; REQUIRES: other
   std::vector<NodeId> acked;  // sorted; members (of both) known to have acked `view`
   bool all_acked = false;     // enough of them, so that what moves may be fetched
-  // Sorted; no members any more, but they may still hold what nobody else has (leavers.h).
+  // Sorted; no members any more, but they may still hold what nobody else has (former_members.h).
   std::vector<NodeId> leaving;
   // After a start: somebody who knows has said that this node still belongs to the cluster, or nobody could
-  // be asked. Until then it answers no clients (belonging.h), nor while another process of it is
+  // be asked. Until then it answers no clients (local_member.h), nor while another process of it is
   // believed instead (twin.h).
   bool confirmed = true;
   uint64_t stamp = 0;  // counts what membership handed to the lane in this life

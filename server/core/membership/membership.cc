@@ -12,37 +12,30 @@ namespace {
 
 constexpr Micros kLookAtMoves = Millis(50);
 
-bool IsOnlySeed(const Membership::Config& config) {
-  return std::ranges::all_of(config.seeds,
-                             [&](const std::string& seed) { return seed == config.self.peer_address; });
-}
-
 }  // namespace
 
 Membership::Membership(const Config& config, const Persisted& persisted, absl::Status* status)
     : known_(config.self, config.random_seed, config.store),
       random_(config.random_seed ^ config.self.id.value),
-      seed_wait_(config.self.id, config.asks_seeds, IsOnlySeed(config), config.cluster_id),
+      bootstrap_(known_, post_,
+                 {config.bootstrap_expect, config.seeds, config.asks_seeds, config.cluster_id}),
       store_(known_, config.filling, config.restarted),
       lost_side_(known_, config.ignores_take_over),
-      succession_(known_, post_, seed_wait_, config.bootstrap_expect, config.cluster_id),
       upkeep_(known_, take_over_, votes_, proposals_, config.auto_join),
-      gossip_(known_, post_, random_, votes_, departure_, leavers_, config.seeds, config.bootstrap_expect),
-      stop_claim_(known_, post_, departure_, gossip_.facts(), config.random_seed) {
+      gossip_(known_, post_, random_, votes_, local_, former_, config.seeds, config.bootstrap_expect),
+      stop_claim_(known_, post_, local_, gossip_.facts(), config.random_seed) {
   assert(config.bootstrap_expect >= 1);
   *status = succession_.Load(persisted, config.filling);
   if (!status->ok()) return;
   store_.Check();
-  status->Update(seed_wait_.Load(persisted));
+  status->Update(bootstrap_.Load(persisted));
   status->Update(votes_.Load(persisted));
   status->Update(gossip_.Load(persisted));
-  status->Update(leavers_.Load(persisted));
+  status->Update(former_.Load(persisted));
   status->Update(take_over_.Load(persisted));
-  status->Update(departure_.Load(persisted));
+  status->Update(local_.Load(persisted));
   status->Update(lost_side_.Load(persisted));
-  belonging_.Doubt();
-  machines_.Update();
-  known_.moves.SetKept(take_over_.kept());
+  CollectMemberFacts();
   handed_out_ = layouts().stamp;
 }
 
@@ -80,11 +73,11 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
   moves_at_ = now.steady + kLookAtMoves;
   if (StopsAsOlderCopy(out)) return;
   proposals_.Expire(now, out);
-  belonging_.Tick(now, out);
+  local_.Tick(now, out);
   stop_claim_.Tick(now, out);
   if (now.steady >= gossip_.next_round()) {
-    gossip_.Round(now, belonging_.Asks(now), stop_claim_.holder(), out);
-    if (!view()) succession_.TellPromise(out);
+    gossip_.Round(now, local_.WantsAnswers(now), stop_claim_.holder(), out);
+    bootstrap_.Round(out);
     gossip_.GreetSeeds(now, out);
     upkeep_.Round(now, out);
     layout_check_.Round();
@@ -106,7 +99,7 @@ Micros Membership::next_deadline() const {
 void Membership::Receive(Now now, control::Peer from, const control::Body& body, MembershipOutbox& out) {
   std::visit(
       Overloaded{[&](const control::Hello& hello) { ReceiveHello(now, from, hello, out); },
-                 [&](const control::FormationPromise& promise) { succession_.Heard(from.id, promise); },
+                 [&](const control::FormationPromise& promise) { bootstrap_.OnPromise(from.id, promise); },
                  [&](const control::LayoutPush& push) { ReceiveLayouts(now, from, push, out); },
                  [&](const control::LayoutWanted&) {
                    if (view()) post_.Send(from, known_.Push(), out);
@@ -136,19 +129,16 @@ void Membership::ReceiveHello(Now now, control::Peer from, const control::Hello&
                               MembershipOutbox& out) {
   if (!gossip_.IsCurrent(now, from, hello, out)) return;
   // The seeds may be in two clusters, so a new node takes no addresses before it has adopted a layout.
-  if (succession_.cluster_id() == 0 && hello.layout_epoch != 0)
+  if (bootstrap_.cluster_id() == 0 && hello.layout_epoch != 0)
     return post_.Send(from, control::LayoutWanted{}, out);
-  belonging_.HeardOfItself(now, hello, out);
+  local_.CheckForTwin(now, hello, out);
   gossip_.Merge(now, hello, out);
-  succession_.Heard(from.id, hello);
+  bootstrap_.OnHello(from.id, hello);
   votes_.HeardOfEpoch(from.id, hello.layout_epoch, out);
   spreading_.HeardOfEpoch(from.id, hello.layout_epoch);
-  belonging_.HeardWhatItKnows(now, from.id, hello);
+  local_.OnHello(now, from.id, hello);
   layout_check_.Heard(from.id, hello);
-  if (view()) {
-    departure_.Heard(hello);
-    leavers_.Heard(now, hello);
-  }
+  former_.OnHello(now, hello);
   if (gossip_.CompareLayouts(now, from, hello, out)) succession_.LearnSteps(hello.steps);
   if (hello.answer_wanted) gossip_.Answer(from, hello, out);
 }
@@ -170,7 +160,7 @@ void Membership::ReceiveLayouts(Now now, control::Peer from, const control::Layo
 // Handles what this node said to itself, and what may have become possible.
 void Membership::Settle(Now now, MembershipOutbox& out) {
   if (take_over_.under_way()) proposals_.EndAttempt();
-  if (const std::optional<Layout> first = view() ? std::nullopt : succession_.Form(now, out)) {
+  if (const std::optional<Layout> first = bootstrap_.Form(now, out)) {
     votes_.Formed();
     Adopt(now, control::LayoutPush{.layout = *first}, out);
   }
@@ -180,10 +170,19 @@ void Membership::Settle(Now now, MembershipOutbox& out) {
   } while (post_.has_own());
   store_.Check();
   if (StopsAsOlderCopy(out)) return;
-  if (departure_.Notice(now, out)) gossip_.TellThatAllIsHandedOver(now, out);
-  machines_.Update();
-  known_.moves.SetKept(take_over_.kept());
+  if (local_.AdvanceDeparture(now, out)) gossip_.TellThatAllIsHandedOver(now, out);
+  CollectMemberFacts();
   if (std::exchange(handed_out_, layouts().stamp) != layouts().stamp) out.new_layouts = layouts();
+}
+
+void Membership::CollectMemberFacts() {
+  if (!view()) return;
+  known_.moves.SetMemberFacts({.confirmed = local_.confirmed(),
+                               .leaving = former_.awaited(),
+                               .turned_back = former_.turned_back(),
+                               .kept = take_over_.kept(),
+                               .witnesses = layout_check_.verdict(),
+                               .machines = machines_.Update()});
 }
 
 // This node is the first to know that the layout is chosen, so it tells the others.
@@ -198,11 +197,11 @@ bool Membership::Install(Now now, control::Peer from, const control::LayoutPush&
   if (!checked) return false;
   const bool was_taking_over = take_over_.under_way();
   const bool taken_over = was_taking_over && push.layout.cluster_id == take_over_.cluster_id();
-  departure_.BeforeLayout(push.layout);
+  local_.BeforeLayout(push.layout);
   succession_.Activate(*std::move(checked), push.steps, out);
-  belonging_.LayoutChanged();
+  bootstrap_.OnLayoutActivated();
   layout_check_.LayoutChanged();
-  leavers_.LayoutsChanged(now);
+  former_.OnLayoutsChanged(now);
   votes_.LayoutChanged(taken_over, out);
   succession_.PersistLayout(out);
   if (was_taking_over && !take_over_.under_way()) take_over_.Answer(absl::OkStatus(), out);
@@ -222,7 +221,7 @@ void Membership::Advance(Now now, MembershipOutbox& out) {
 }
 
 void Membership::Retired(Now now, MembershipOutbox& out) {
-  leavers_.LayoutsChanged(now);
+  former_.OnLayoutsChanged(now);
   succession_.Retired(out);
   proposals_.Propose(now, out);  // an abort comes too late now
 }

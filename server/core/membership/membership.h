@@ -19,11 +19,12 @@
 
 #include "server/core/membership/agreement/proposals.h"
 #include "server/core/membership/agreement/stop_claim.h"
+#include "server/core/membership/agreement/succession.h"
 #include "server/core/membership/agreement/upkeep.h"
 #include "server/core/membership/gossip/gossip.h"
 #include "server/core/membership/gossip/message_filter.h"
-#include "server/core/membership/lifecycle/belonging.h"
 #include "server/core/membership/lifecycle/layout_check.h"
+#include "server/core/membership/lifecycle/local_member.h"
 #include "server/core/membership/lifecycle/machine_watch.h"
 
 namespace gyre {
@@ -67,9 +68,7 @@ class Membership {
   void WantLayout(Now now, NodeId peer, MembershipOutbox& out) { gossip_.WantLayout(now, peer, out); }
 
   // Another node has a layout, even if that cannot be sent here.
-  void HeardOfCluster(MembershipOutbox& out) {
-    if (!view() && !succession_.has_promised()) seed_wait_.HeardOfCluster(out);
-  }
+  void HeardOfCluster(MembershipOutbox& out) { bootstrap_.OnExistingCluster(out); }
 
   void SetFacts(NodeFactsValue facts) {
     gossip_.SetFacts(std::move(facts));
@@ -90,9 +89,9 @@ class Membership {
   bool taking_over() const { return take_over_.under_way(); }
   // Not empty: this node was given up, or has left and handed over all it had. It has no part in the cluster
   // any more. A sentence for the operator.
-  std::string removed() const { return departure_.removed(); }
+  std::string removed() const { return local_.WhyRemoved(); }
   // This node has left, and may be stopped.
-  bool may_be_stopped() const { return departure_.may_be_stopped(); }
+  bool may_be_stopped() const { return local_.may_be_stopped(); }
   const LostSide& lost_side() const { return lost_side_; }
   bool IsWantedElsewhere(Micros now) const { return filter_.IsWantedElsewhere(now); }
   const StopClaim& stop_claim() const { return stop_claim_; }
@@ -105,8 +104,8 @@ class Membership {
   // Which members this node was not told of for too long. It steers routing only.
   const FailureDetector& detector() const { return known_.detector; }
   // What keeps the cluster from forming; empty once it has.
-  std::string obstacle() const { return succession_.obstacle(); }
-  bool formation_needs_zones() const { return succession_.formation_needs_zones(); }
+  std::string obstacle() const { return bootstrap_.obstacle(); }
+  bool formation_needs_zones() const { return bootstrap_.needs_zones(); }
 
  private:
   void Receive(Now now, control::Peer from, const control::Body& body, MembershipOutbox& out);
@@ -117,6 +116,7 @@ class Membership {
   bool Install(Now now, control::Peer from, const control::LayoutPush& push, MembershipOutbox& out);
   void Advance(Now now, MembershipOutbox& out);
   void Retired(Now now, MembershipOutbox& out);
+  void CollectMemberFacts();
   bool StopsAsOlderCopy(MembershipOutbox& out);
 
   // Each part refers only to those above it.
@@ -124,24 +124,23 @@ class Membership {
   ControlPost post_{known_};
   SplitMix random_;
 
-  SeedWait seed_wait_;
+  Bootstrap bootstrap_;
   StoreCheck store_;
   LostSide lost_side_;
-  Belonging belonging_{known_, lost_side_};
+  LocalMember local_{known_, lost_side_};
   LayoutCheck layout_check_{known_};
-  Departure departure_{known_};
-  LeaverWatch leavers_{known_};
+  FormerMembers former_{known_};
   MachineWatch machines_{known_};
 
-  Succession succession_;
-  TakeOver take_over_{known_, post_, random_, succession_};
+  Succession succession_{known_, post_, bootstrap_};
+  TakeOver take_over_{known_, post_, random_, bootstrap_};
   Votes votes_{known_, post_, take_over_, store_};
   Spreading spreading_{known_};
   Proposals proposals_{known_, post_, random_, take_over_, votes_, spreading_};
   Upkeep upkeep_;
 
   Gossip gossip_;
-  MessageFilter filter_{known_, post_, succession_, take_over_, votes_, lost_side_};
+  MessageFilter filter_{known_, post_, bootstrap_, take_over_, votes_, lost_side_};
   StopClaim stop_claim_;
 
   uint64_t handed_out_ = 0;  // the stamp of the layouts that were last handed out

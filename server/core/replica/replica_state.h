@@ -51,7 +51,7 @@ enum class StoreState : uint8_t {
   kRefilling,
   // A, B and C shrink to A, which then loses its disk. A has no replica to compare with, but B and C are
   // about to offer it their rows. A accepts and confirms those as if its store were complete. Its refill ends
-  // only when B and C have finished, or are no longer awaited (membership/base/leavers.h).
+  // only when B and C have finished, or are no longer awaited (lifecycle/former_members.h).
   kAwaitingHandover,
 };
 

@@ -95,7 +95,7 @@ std::string StopClaim::Unfit() const {
   NodeFactsValue facts = facts_;
   facts.stop_claimed_by = holder_;
   if (std::string unfit = UnfitByFacts(facts); !unfit.empty()) return unfit;
-  if (!presence_.serves || !known_.layouts().confirmed) return "is not ready, or is stopping";
+  if (!presence_.serves || !local_.confirmed()) return "is not ready, or is stopping";
   return known_.moves.moving() && known_.moves.own() == MoveStep::kNone ? kUnfitWithoutAck : "";
 }
 
@@ -149,8 +149,7 @@ absl::Status StopClaim::Verdict() const {
   if (!known_.view()) return absl::OkStatus();
   const Layouts& layouts = known_.layouts();
   if (!layouts.HasMember(known_.self())) {
-    if (known_.layouts().IsFormerMember(known_.self()) ? departure_.may_be_stopped()
-                                                       : !known_.lane.holds_data)
+    if (known_.layouts().IsFormerMember(known_.self()) ? local_.may_be_stopped() : !known_.lane.holds_data)
       return absl::OkStatus();
     return absl::FailedPreconditionError("it is no member any more, but still hands over its data");
   }

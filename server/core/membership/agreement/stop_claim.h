@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "server/core/membership/base/post.h"
-#include "server/core/membership/lifecycle/departure.h"
+#include "server/core/membership/lifecycle/local_member.h"
 
 namespace gyre {
 
@@ -45,9 +45,9 @@ class StopClaim {
   static constexpr Micros kAnswerTimeout = Seconds(2);
 
   // `facts`: this node's current ones. `first_question`: must differ between the processes of a node.
-  StopClaim(const Knowledge& known, ControlPost& post, const Departure& departure,
-            const NodeFactsValue& facts, uint64_t first_question)
-      : known_(known), post_(post), departure_(departure), facts_(facts), question_(first_question) {}
+  StopClaim(const Knowledge& known, ControlPost& post, const LocalMember& local, const NodeFactsValue& facts,
+            uint64_t first_question)
+      : known_(known), post_(post), local_(local), facts_(facts), question_(first_question) {}
 
   void SetPresence(Presence presence) { presence_ = std::move(presence); }
 
@@ -85,7 +85,7 @@ class StopClaim {
 
   const Knowledge& known_;
   ControlPost& post_;
-  const Departure& departure_;
+  const LocalMember& local_;
   const NodeFactsValue& facts_;
   Presence presence_;
   uint64_t question_;  // the number of the latest attempt

@@ -1,4 +1,4 @@
-// Forms the cluster, and makes chosen layouts active.
+// Makes chosen layouts active, and persists them.
 #include "server/core/membership/agreement/succession.h"
 
 #include <algorithm>
@@ -19,12 +19,6 @@ std::string LayoutName(const View& view) {
 }  // namespace
 
 absl::Status Succession::Load(const Persisted& persisted, bool filling) {
-  if (absl::Status status = LoadLayouts(persisted, filling); !status.ok()) return status;
-  return LoadOne(persisted, "promise", DecodePromise,
-                 [&](control::FormationPromise promise) { return formation_.Remember(std::move(promise)); });
-}
-
-absl::Status Succession::LoadLayouts(const Persisted& persisted, bool filling) {
   std::shared_ptr<const View> view;
   std::shared_ptr<const View> other;
   std::optional<StoredSteps> steps;
@@ -64,64 +58,6 @@ absl::Status Succession::LoadLayouts(const Persisted& persisted, bool filling) {
   return absl::OkStatus();
 }
 
-uint64_t Succession::cluster_id() const {
-  if (known_.view()) return known_.view()->layout.cluster_id;
-  return formation_.cluster_id() != 0 ? formation_.cluster_id() : earlier_cluster_;
-}
-
-void Succession::Heard(NodeId from, const control::Hello& hello) {
-  if (known_.view() || !known_.book.nodes().contains(from)) return;
-  if (hello.layout_epoch == 0) {
-    formation_.HeardExpect(from, hello.bootstrap_expect);
-    if (hello.bootstrap_expect == 1) seed_wait_.HeardOfFounder(from);
-  } else {
-    formation_.HeardOfLayout(from);
-  }
-}
-
-void Succession::Heard(NodeId from, const control::FormationPromise& promise) {
-  if (!known_.view()) formation_.HeardPromise(from, promise);
-}
-
-std::optional<Layout> Succession::Form(Now now, MembershipOutbox& out) {
-  const Formation::Known alone = {{known_.self(), known_.book.self()}};
-  if (seed_wait_.MayForm(now) &&
-      formation_.TryPromise(seed_wait_.forms_alone() ? alone : known_.book.nodes())) {
-    out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
-    for (const NodeInfoValue& node : formation_.promise()->nodes) {
-      if (node.id != known_.self()) post_.Send({node.id, node.peer_address}, *formation_.promise(), out);
-    }
-  }
-  std::optional<Layout> first = formation_.Formed();
-  if (first && first->members.size() == 1) {
-    out.warnings.push_back(
-        std::string("This node has formed a cluster of its own, as ") +
-        (seed_wait_.forms_alone() ? "no seed has told it of one" : "cluster.bootstrap_expect is 1") +
-        ": each key has one copy. "
-        "If it was meant for a cluster with others, stop it, remove its data directory with what was "
-        "written to it, and set cluster.seeds and cluster.bootstrap_expect as those have them.");
-  }
-  return first;
-}
-
-std::string Succession::obstacle() const {
-  if (known_.view()) return "";
-  const std::string wait = has_promised() ? "" : seed_wait_.obstacle();
-  return wait.empty() ? formation_.Obstacle(known_.book.nodes()) : wait;
-}
-
-void Succession::TellPromise(MembershipOutbox& out) {
-  if (formation_.promise()) {
-    for (const NodeInfoValue& node : formation_.promise()->nodes) {
-      if (node.id != known_.self()) post_.Send(node.id, *formation_.promise(), out);
-    }
-  }
-  if (const std::string obstacle = this->obstacle(); obstacle != obstacle_said_) {
-    out.log.push_back(obstacle);
-    obstacle_said_ = obstacle;
-  }
-}
-
 // The view of the layout that is active beside a pushed one; nullptr without one.
 absl::StatusOr<std::shared_ptr<const View>> Succession::CheckOther(const control::LayoutPush& push) const {
   if (!push.other) return nullptr;
@@ -137,8 +73,9 @@ absl::StatusOr<std::shared_ptr<const View>> Succession::CheckOther(const control
 std::optional<Succession::Checked> Succession::Check(Now now, control::Peer from,
                                                      const control::LayoutPush& push, MembershipOutbox& out) {
   const Layout& layout = push.layout;
-  const bool taken_over = layout.Succeeds(cluster_id()) && !layout.GaveUp(known_.self());
-  const bool same_cluster = cluster_id() == 0 || layout.cluster_id == cluster_id() || taken_over;
+  const uint64_t cluster_id = bootstrap_.cluster_id();
+  const bool taken_over = layout.Succeeds(cluster_id) && !layout.GaveUp(known_.self());
+  const bool same_cluster = cluster_id == 0 || layout.cluster_id == cluster_id || taken_over;
   const bool same_line = !known_.view() || taken_over || layout.epoch != known_.epoch() + 1 ||
                          layout.base_digest == known_.view()->digest;
   absl::Status status = CheckLayout(layout);

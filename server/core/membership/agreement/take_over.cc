@@ -30,7 +30,7 @@ bool TakeOver::Keeps(NodeId node) const { return std::ranges::binary_search(prom
 // An older copy of a disk may hold a promise that was kept or replaced long ago. The nodes that it names may
 // all be gone. So a node that it does not name is heard if it shows a take-over which has kept this node.
 bool TakeOver::Outlived(NodeId from, const Layout& layout) const {
-  return under_way() && !Keeps(from) && layout.Succeeds(succession_.cluster_id()) &&
+  return under_way() && !Keeps(from) && layout.Succeeds(bootstrap_.cluster_id()) &&
          std::ranges::binary_search(layout.members, known_.self(), {}, &Member::id) &&
          !layout.GaveUp(known_.self());
 }

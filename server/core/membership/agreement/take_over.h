@@ -20,15 +20,15 @@
 
 #include "server/core/base/split_mix.h"
 #include "server/core/membership/agreement/change.h"
-#include "server/core/membership/agreement/succession.h"
 #include "server/core/membership/base/post.h"
+#include "server/core/membership/lifecycle/bootstrap.h"
 
 namespace gyre {
 
 class TakeOver {
  public:
-  TakeOver(const Knowledge& known, ControlPost& post, SplitMix& random, const Succession& succession)
-      : known_(known), post_(post), random_(random), succession_(succession) {}
+  TakeOver(const Knowledge& known, ControlPost& post, SplitMix& random, const Bootstrap& bootstrap)
+      : known_(known), post_(post), random_(random), bootstrap_(bootstrap) {}
   // After the layouts were loaded. Errors: as LoadOne.
   absl::Status Load(const Persisted& persisted);
 
@@ -64,7 +64,7 @@ class TakeOver {
   const Knowledge& known_;
   ControlPost& post_;
   SplitMix& random_;
-  const Succession& succession_;
+  const Bootstrap& bootstrap_;
   std::optional<control::TakeOverProposal> promised_;  // the last one; durable
   std::map<NodeId, uint64_t> kept_epochs_;  // where this node collects promises: who gave one, and its epoch
   std::optional<Micros> propose_at_;        // when it begins an attempt of its own

@@ -336,7 +336,7 @@ absl::StatusOr<std::vector<StoredLeaver>> DecodeLeavers(std::string_view bytes) 
       Kind::kLeavers, "the stored list of nodes that have left", bytes, [](ByteReader& in) {
         std::vector<StoredLeaver> leavers;
         const size_t count = in.Count(kLeaverBytes);
-        if (count > Leavers::kMax) in.Fail();
+        if (count > kStoredLeaversMax) in.Fail();
         for (size_t i = 0; i < count && in.ok(); ++i) {
           const NodeId node{in.Fixed64()};
           const uint8_t done = in.Byte();

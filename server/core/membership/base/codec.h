@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "server/core/layout/layout.h"
-#include "server/core/membership/base/leavers.h"
 #include "server/core/membership/base/messages.h"
 #include "server/core/membership/base/paxos.h"
 #include "storage/format/meta_codec.h"
@@ -71,7 +70,14 @@ struct Abstention {
 std::string EncodeAbstention(const Abstention& abstention);
 absl::StatusOr<Abstention> DecodeAbstention(std::string_view bytes);
 
-// REQUIRES: sorted by node; at most Leavers::kMax.
+// A former member (lifecycle/former_members.h).
+struct StoredLeaver {
+  NodeId node;
+  bool done = false;  // It has handed over its rows.
+  bool operator==(const StoredLeaver&) const = default;
+};
+inline constexpr size_t kStoredLeaversMax = Ring::kMembersMax;
+// REQUIRES: sorted by node; at most kStoredLeaversMax.
 std::string EncodeLeavers(const std::vector<StoredLeaver>& leavers);
 absl::StatusOr<std::vector<StoredLeaver>> DecodeLeavers(std::string_view bytes);
 

@@ -106,6 +106,7 @@ inline constexpr size_t kStepsMax = 2 * Ring::kMembersMax;
 struct Hello {
   static constexpr size_t kKnownMax = 256;  // a node that knows more tells of the others in later ones
   static constexpr size_t kBeatsMax = Ring::kMembersMax;
+  static constexpr size_t kHandedOverMax = 64;
   int bootstrap_expect = 0;
   std::vector<NodeInfoValue> known;  // the sender first
   std::vector<Beat> beats;           // of the other members

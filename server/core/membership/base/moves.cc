@@ -123,36 +123,13 @@ void Moves::Retire() {
   retired_stamp_ = layouts_.stamp;
 }
 
-void Moves::SetLeaving(std::vector<NodeId> leaving) {
-  if (layouts_.leaving == leaving) return;
-  layouts_.leaving = std::move(leaving);
+void Moves::SetMemberFacts(const MemberFacts& facts) {
+  const auto fields = [](auto& of) {
+    return std::tie(of.confirmed, of.leaving, of.turned_back, of.kept, of.witnesses, of.machines);
+  };
+  if (fields(layouts_) == fields(facts)) return;
+  fields(layouts_) = fields(facts);
   ++layouts_.stamp;
-}
-
-void Moves::SetTurnedBack(std::vector<NodeId> nodes) {
-  if (layouts_.turned_back == nodes) return;
-  layouts_.turned_back = std::move(nodes);
-  ++layouts_.stamp;
-}
-
-void Moves::SetKept(std::vector<NodeId> kept) {
-  if (layouts_.kept == kept) return;
-  layouts_.kept = std::move(kept);
-  ++layouts_.stamp;
-}
-
-void Moves::SetConfirmed(bool confirmed) {
-  if (std::exchange(layouts_.confirmed, confirmed) != confirmed) ++layouts_.stamp;
-}
-
-void Moves::SetMachines(std::shared_ptr<const SharedMachines> machines) {
-  if (layouts_.machines == machines) return;
-  layouts_.machines = std::move(machines);
-  ++layouts_.stamp;
-}
-
-void Moves::SetWitnesses(Witnesses witnesses) {
-  if (std::exchange(layouts_.witnesses, witnesses) != witnesses) ++layouts_.stamp;
 }
 
 Moves::News Moves::Advance(const LaneSteps& lane, bool bound) {

@@ -56,13 +56,17 @@ class Moves {
   // The other layout has retired, as a node knows that knows more steps.
   void Retire();
 
-  // For the lane, too (layouts.h). REQUIRES: Begin was called.
-  void SetLeaving(std::vector<NodeId> leaving);
-  void SetTurnedBack(std::vector<NodeId> nodes);
-  void SetKept(std::vector<NodeId> kept);
-  void SetConfirmed(bool confirmed);
-  void SetWitnesses(Witnesses witnesses);
-  void SetMachines(std::shared_ptr<const SharedMachines> machines);
+  // The fields of Layouts that other parts of membership decide. They pass through here only so that one
+  // rising stamp covers all that the lane is handed.
+  struct MemberFacts {
+    bool confirmed;
+    std::vector<NodeId> leaving;
+    std::vector<NodeId> turned_back;
+    std::vector<NodeId> kept;
+    Witnesses witnesses;
+    std::shared_ptr<const SharedMachines> machines;
+  };
+  void SetMemberFacts(const MemberFacts& facts);
 
   // Takes the steps of this node that can be taken, and lets the other layout retire if it can. Steps must be
   // durable before they are told. `bound`: this node may not commit to the newest layout.

@@ -79,8 +79,8 @@ control::Hello Gossip::SmallHello(bool answer_wanted) {
 }
 
 control::Hello Gossip::HelloWith(std::vector<NodeInfoValue> known, bool answer_wanted) {
-  std::vector<NodeId> handed_over = leavers_.NextToTell();
-  if (departure_.handed_over()) handed_over.insert(handed_over.begin(), known_.self());
+  std::vector<NodeId> handed_over = former_.NextToTell();
+  if (local_.handed_over()) handed_over.insert(handed_over.begin(), known_.self());
   return {.bootstrap_expect = bootstrap_expect_,
           .known = std::move(known),
           .beats = known_.detector.beats(),
@@ -99,11 +99,11 @@ void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_
   facts_.layout_epoch = known_.epoch();
   facts_.layout_vote_lost = known_.view() && known_.IsVoter() && votes_.Abstains();
   if (known_.view() && known_.layouts().IsOutsider(known_.self())) facts_.dropping = known_.lane.holds_data;
-  if (known_.layouts().IsFormerMember(known_.self())) facts_.dropping = !departure_.handed_over();
+  if (known_.layouts().IsFormerMember(known_.self())) facts_.dropping = !local_.handed_over();
   facts_.stop_claimed_by = stop_claimed_by;
   const bool claim_changed = known_.book.self().facts.stop_claimed_by != stop_claimed_by;
   known_.book.Beat(now.steady, facts_);
-  leavers_.Round(now, out);
+  former_.Round(now, out);
   if (known_.book.TakeChanged()) PersistBook(out);
   if (known_.view()) {
     TellSome(now, answer_wanted, out);

@@ -15,23 +15,22 @@
 #include "server/core/base/split_mix.h"
 #include "server/core/membership/agreement/votes.h"
 #include "server/core/membership/base/post.h"
-#include "server/core/membership/lifecycle/departure.h"
-#include "server/core/membership/lifecycle/leaver_watch.h"
+#include "server/core/membership/lifecycle/former_members.h"
+#include "server/core/membership/lifecycle/local_member.h"
 
 namespace gyre {
 
 class Gossip {
  public:
   // `seeds`: peer addresses; they may name this node, or nobody.
-  Gossip(Knowledge& known, ControlPost& post, SplitMix& random, const Votes& votes,
-         const Departure& departure, LeaverWatch& leavers, std::vector<std::string> seeds,
-         int bootstrap_expect)
+  Gossip(Knowledge& known, ControlPost& post, SplitMix& random, const Votes& votes, const LocalMember& local,
+         FormerMembers& former, std::vector<std::string> seeds, int bootstrap_expect)
       : known_(known),
         post_(post),
         random_(random),
         votes_(votes),
-        departure_(departure),
-        leavers_(leavers),
+        local_(local),
+        former_(former),
         seeds_(std::move(seeds)),
         bootstrap_expect_(bootstrap_expect) {}
   // Errors: as LoadOne.
@@ -74,8 +73,8 @@ class Gossip {
   ControlPost& post_;
   SplitMix& random_;
   const Votes& votes_;
-  const Departure& departure_;
-  LeaverWatch& leavers_;
+  const LocalMember& local_;
+  FormerMembers& former_;
   std::vector<std::string> seeds_;
   int bootstrap_expect_;
   NodeFactsValue facts_;

@@ -21,8 +21,8 @@ bool MessageFilter::Admit(Now now, const control::Message& message, MembershipOu
     }
     return false;
   }
-  const bool ours = message.cluster_id == 0 || succession_.cluster_id() == 0 ||
-                    message.cluster_id == succession_.cluster_id();
+  const bool ours = message.cluster_id == 0 || bootstrap_.cluster_id() == 0 ||
+                    message.cluster_id == bootstrap_.cluster_id();
   if (known_.layouts().GaveUp(message.from)) {
     post_.WarnOncePerMinute(
         now, message.from,
@@ -71,7 +71,7 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
                               message.from_address + ": it belongs to cluster " +
                               ToString(Token{message.cluster_id});
   const auto* const push = std::get_if<control::LayoutPush>(&message.body);
-  if (push != nullptr && push->layout.Succeeds(succession_.cluster_id())) {
+  if (push != nullptr && push->layout.Succeeds(bootstrap_.cluster_id())) {
     if (!push->layout.GaveUp(known_.self()) && push->layout.epoch > known_.epoch()) return true;
     if (lost_side_.IsOfCopy(now, push->layout)) {
       post_.WarnOncePerMinute(
@@ -95,14 +95,14 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
     return false;  // its layout is on its way
   // This node has lost its store, and its identity file may predate a take-over that has kept it. Only the
   // sender's layout can tell. A node that the take-over has declared dead gets no answer.
-  if (!known_.view() && !succession_.has_promised() && std::holds_alternative<control::Hello>(message.body))
+  if (!known_.view() && !bootstrap_.has_promised() && std::holds_alternative<control::Hello>(message.body))
     post_.Send({message.from, message.from_address}, control::LayoutWanted{}, out);
   if (MistakesThisNode(message)) wanted_until_ = now.steady + Seconds(60);
   post_.WarnOncePerMinute(
       now, message.from,
       dropped + ", this node " +
-          (known_.view() || !succession_.has_promised() ? "to " : "has promised to form ") +
-          ToString(Token{succession_.cluster_id()}) +
+          (known_.view() || !bootstrap_.has_promised() ? "to " : "has promised to form ") +
+          ToString(Token{bootstrap_.cluster_id()}) +
           "; check the seeds of both. If one has taken the other's cluster over, keep both data "
           "directories: see docs/operating/recovery.md.",
       out);

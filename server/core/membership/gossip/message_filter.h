@@ -3,21 +3,21 @@
 
 #include <optional>
 
-#include "server/core/membership/agreement/succession.h"
 #include "server/core/membership/agreement/take_over.h"
 #include "server/core/membership/agreement/votes.h"
 #include "server/core/membership/base/post.h"
+#include "server/core/membership/lifecycle/bootstrap.h"
 #include "server/core/membership/lifecycle/lost_side.h"
 
 namespace gyre {
 
 class MessageFilter {
  public:
-  MessageFilter(const Knowledge& known, ControlPost& post, const Succession& succession,
+  MessageFilter(const Knowledge& known, ControlPost& post, const Bootstrap& bootstrap,
                 const TakeOver& take_over, const Votes& votes, LostSide& lost_side)
       : known_(known),
         post_(post),
-        succession_(succession),
+        bootstrap_(bootstrap),
         take_over_(take_over),
         votes_(votes),
         lost_side_(lost_side) {}
@@ -35,7 +35,7 @@ class MessageFilter {
 
   const Knowledge& known_;
   ControlPost& post_;
-  const Succession& succession_;
+  const Bootstrap& bootstrap_;
   const TakeOver& take_over_;
   const Votes& votes_;
   LostSide& lost_side_;

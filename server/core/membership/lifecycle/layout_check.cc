@@ -19,9 +19,9 @@ void LayoutCheck::Heard(NodeId from, const control::Hello& hello) {
 void LayoutCheck::Round() {
   if (!known_.view()) return;
   const bool may_ask_fewer = known_.lane.forgot && known_.AllHave(feature::kVotesByRange);
-  known_.moves.SetWitnesses(!may_ask_fewer ? Witnesses::kAllMembers
-                            : missed_none_ ? Witnesses::kNeighbours
-                                           : Witnesses::kReplicas);
+  verdict_ = !may_ask_fewer ? Witnesses::kAllMembers
+             : missed_none_ ? Witnesses::kNeighbours
+                            : Witnesses::kReplicas;
 }
 
 }  // namespace gyre

@@ -13,17 +13,19 @@ namespace gyre {
 
 class LayoutCheck {
  public:
-  explicit LayoutCheck(Knowledge& known) : known_(known) {}
+  explicit LayoutCheck(const Knowledge& known) : known_(known) {}
 
   void Heard(NodeId from, const control::Hello& hello);
   void LayoutChanged() { witnesses_.clear(); }
-  // Tells the lane, if that waits for its vote.
+  // At each round of gossip. Updates the verdict.
   void Round();
+  Witnesses verdict() const { return verdict_; }
 
  private:
-  Knowledge& known_;
+  const Knowledge& known_;
   std::set<NodeId> witnesses_;  // voters that have accepted no successor of the newest layout
   bool missed_none_ = false;    // no earlier life knew a layout beyond those that this one knows
+  Witnesses verdict_ = Witnesses::kAllMembers;
 };
 
 }  // namespace gyre

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <tuple>
 
@@ -12,17 +13,18 @@ namespace gyre {
 
 class MachineWatch {
  public:
-  explicit MachineWatch(Knowledge& known) : known_(known) {}
+  explicit MachineWatch(const Knowledge& known) : known_(known) {}
 
-  // Sets Layouts::machines. To be called before layouts are handed out; cheap unless something has changed.
-  void Update();
+  // For Layouts::machines. Cheap unless something has changed. REQUIRES: the cluster has formed.
+  const std::shared_ptr<const SharedMachines>& Update();
   // At each round of gossip. Warns once, until the replicas have been apart again.
   void Round(MembershipOutbox& out);
 
  private:
-  Knowledge& known_;
+  const Knowledge& known_;
   // The newest layout's digest, whether another is active, and AddressBook::machine_changes.
   std::optional<std::tuple<uint64_t, bool, uint64_t>> seen_;
+  std::shared_ptr<const SharedMachines> machines_;
   bool warned_ = false;
 };
 

@@ -84,7 +84,7 @@ TEST_P(UnderFaults, OneLineOfLayouts) {
   EXPECT_EQ(first, play()) << "seed " << GetParam() << " is not deterministic";
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, UnderFaults, testing::Range(1, 301));
+INSTANTIATE_TEST_SUITE_P(Seeds, UnderFaults, testing::Range(1, 501));
 
 class MoreThanExpected : public testing::TestWithParam<int> {};
 
@@ -107,7 +107,7 @@ TEST_P(MoreThanExpected, NeverTwoClusters) {
   cluster.CheckAnswers();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, MoreThanExpected, testing::Range(1, 301));
+INSTANTIATE_TEST_SUITE_P(Seeds, MoreThanExpected, testing::Range(1, 501));
 
 // Members come, go and are replaced while all of that happens; changes are aborted; lanes are slow.
 class MovesUnderFaults : public testing::TestWithParam<int> {
@@ -209,7 +209,7 @@ TEST_P(MovesUnderFaults, OneLineOfLayoutsAndEachMovementEnds) {
   EXPECT_EQ(first, play()) << "seed " << GetParam() << " is not deterministic";
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, MovesUnderFaults, testing::Range(1, 201));
+INSTANTIATE_TEST_SUITE_P(Seeds, MovesUnderFaults, testing::Range(1, 501));
 
 class AbortAtTheLastMoment : public testing::TestWithParam<int> {};
 

@@ -1,0 +1,135 @@
+// Forms a cluster, or waits for the layout of an existing one.
+#include "server/core/membership/lifecycle/bootstrap.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+#include <vector>
+
+namespace gyre {
+
+Bootstrap::Bootstrap(const Knowledge& known, ControlPost& post, const Options& options)
+    : known_(known),
+      post_(post),
+      options_(options),
+      stage_(FirstStage(known.self(), options)),
+      formation_(known.self(), options.bootstrap_expect) {}
+
+// After the loss of its store, only a node that had founded its cluster alone can form that cluster again.
+Bootstrap::Stage Bootstrap::FirstStage(NodeId self, const Options& options) {
+  if (!options.asks_seeds) return Stage::kGathering;
+  const bool had_peers =
+      options.earlier_cluster != 0 && options.earlier_cluster != ClusterIdOf(std::vector{self});
+  return had_peers ? Stage::kAwaitingLayout : Stage::kListening;
+}
+
+absl::Status Bootstrap::Load(const Persisted& persisted) {
+  absl::Status status = LoadOne(persisted, "promise", DecodePromise, [&](control::FormationPromise promise) {
+    return formation_.Remember(std::move(promise));
+  });
+  status.Update(LoadOne(persisted, "heard-of-cluster", DecodeRound, [&](uint64_t /*unused*/) {
+    stage_ = Stage::kAwaitingLayout;
+    return true;
+  }));
+  if (has_promised()) stage_ = Stage::kPromised;
+  if (known_.view()) stage_ = Stage::kDone;
+  return status;
+}
+
+void Bootstrap::OnHello(NodeId from, const control::Hello& hello) {
+  if (stage_ == Stage::kDone || !known_.book.nodes().contains(from)) return;
+  if (hello.layout_epoch != 0) return formation_.HeardOfLayout(from);
+  formation_.HeardExpect(from, hello.bootstrap_expect);
+  if (hello.bootstrap_expect == 1 && from < known_.self()) yields_ = true;
+}
+
+void Bootstrap::OnPromise(NodeId from, const control::FormationPromise& promise) {
+  if (stage_ == Stage::kPromised) formation_.HeardPromise(from, promise);
+}
+
+void Bootstrap::OnExistingCluster(MembershipOutbox& out) {
+  if (!may_yet_promise()) return;
+  stage_ = Stage::kAwaitingLayout;
+  out.persists.push_back({MembershipKey("heard-of-cluster"), EncodeRound(1)});
+}
+
+void Bootstrap::OnLayoutActivated() {
+  assert(known_.view());
+  stage_ = Stage::kDone;
+}
+
+Micros Bootstrap::patience() const {
+  const auto is_self = [&](const std::string& seed) { return seed == known_.book.self().peer_address; };
+  if (std::ranges::all_of(options_.seeds, is_self)) return kPatienceOfOnlySeed;
+  return yields_ ? kPatience + kPatience : kPatience;
+}
+
+std::optional<Layout> Bootstrap::Form(Now now, MembershipOutbox& out) {
+  assert((stage_ == Stage::kDone) == (known_.view() != nullptr));
+  assert(stage_ == Stage::kDone || (stage_ == Stage::kPromised) == has_promised());
+  if (stage_ == Stage::kListening) {
+    if (!listening_since_) listening_since_ = now.steady;
+    if (now.steady - *listening_since_ >= patience()) stage_ = Stage::kGathering;
+  }
+  if (stage_ == Stage::kGathering) {
+    // A node that has listened forms its cluster alone, even if it has met other new nodes meanwhile.
+    const Formation::Known alone = {{known_.self(), known_.book.self()}};
+    if (!formation_.TryPromise(options_.asks_seeds ? alone : known_.book.nodes())) return std::nullopt;
+    stage_ = Stage::kPromised;
+    out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
+    SendPromise(out);
+  }
+  if (stage_ != Stage::kPromised) return std::nullopt;
+  std::optional<Layout> first = formation_.Formed();
+  if (first && first->members.size() == 1) {
+    out.warnings.push_back(
+        std::string("This node has formed a cluster of its own, as ") +
+        (options_.asks_seeds ? "no seed has told it of one" : "cluster.bootstrap_expect is 1") +
+        ": each key has one copy. If it was meant for a cluster with others, stop it, remove its data "
+        "directory with what was written to it, and set cluster.seeds and cluster.bootstrap_expect as those "
+        "have them.");
+  }
+  return first;
+}
+
+void Bootstrap::SendPromise(MembershipOutbox& out) {
+  const std::optional<control::FormationPromise>& promise = formation_.promise();
+  if (!promise) return;
+  for (const NodeInfoValue& node : promise->nodes) {
+    if (node.id != known_.self()) post_.Send(node.id, *promise, out);
+  }
+}
+
+void Bootstrap::Round(MembershipOutbox& out) {
+  if (stage_ == Stage::kDone) return;
+  SendPromise(out);
+  if (std::string current = obstacle(); current != logged_obstacle_) {
+    out.log.push_back(current);
+    logged_obstacle_ = std::move(current);
+  }
+}
+
+uint64_t Bootstrap::cluster_id() const {
+  if (known_.view()) return known_.view()->layout.cluster_id;
+  return has_promised() ? formation_.cluster_id() : options_.earlier_cluster;
+}
+
+std::string Bootstrap::obstacle() const {
+  switch (stage_) {
+    case Stage::kListening:
+      return "This node is asking its seeds for their cluster, and listens for members that have it as a "
+             "seed. If it hears of no cluster for a few seconds, it forms its own.";
+    case Stage::kGathering:
+    case Stage::kPromised:
+      return formation_.Obstacle(known_.book.nodes());
+    case Stage::kAwaitingLayout:
+      return "This node knows of an existing cluster, and waits for a member to send its layout. Check "
+             "cluster.seeds, and that the members can reach listen.advertise_peer. To form a new cluster "
+             "instead, use a new data directory.";
+    case Stage::kDone:
+      break;
+  }
+  return "";
+}
+
+}  // namespace gyre
