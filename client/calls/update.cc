@@ -47,10 +47,28 @@ uint64_t ExpiryOf(const GetResult& read) {
   return latest;
 }
 
+// If an earlier attempt may have been applied, the put ends as UNKNOWN instead.
+bool MetSiblingLimit(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && ReasonOf(status) == Reason::kTooManySiblings;
+}
+
+// The node advises a read and a write with its context, which is what the update has just done.
+absl::Status WithAdvice(const absl::Status& status, bool retries) {
+  if (!MetSiblingLimit(status)) return status;
+  absl::Status advised = absl::ResourceExhaustedError(
+      std::string(status.message()) + ". Concurrent updates added those siblings, and nothing was written. " +
+      (retries ? "The update was retried until its timeout; raise that, or use fewer concurrent updates"
+               : "To retry automatically, set UpdateOptions::retry_at_sibling_limit"));
+  status.ForEachPayload(
+      [&](absl::string_view url, const absl::Cord& value) { advised.SetPayload(url, value); });
+  return advised;
+}
+
 void Write(Updating& update, GetResult read, Resolved resolved, std::function<void(absl::Status)> done) {
   const UpdateOptions& options = update.options;
   if (options.stop.stop_requested()) return done(StoppedByToken());
-  const auto written = [done = std::move(done)](const auto& result) { done(result.status()); };
+  const auto written = [done = std::move(done), retries = options.retry_at_sibling_limit](
+                           const auto& result) { done(WithAdvice(result.status(), retries)); };
   if (!resolved) {
     const DeleteOptions del{.keyspace = options.keyspace,
                             .w = options.w,
@@ -70,11 +88,12 @@ void Write(Updating& update, GetResult read, Resolved resolved, std::function<vo
   update.client.AsyncPut(update.key, *std::move(resolved), put, written);
 }
 
-// A linearizable key refuses the write when another came between. Those that collide wait for different
-// times. nullopt: the update ends with `written`.
+// A linearizable key refuses the write when another came between, and any other key when too many did. Those
+// that collide wait for different times. nullopt: the update ends with `written`.
 std::optional<TimePoint> NextTry(Updating& update, const absl::Status& written) {
   constexpr int kDoublingsMax = 7;
-  if (!VersionFound(written)) return std::nullopt;
+  if (!VersionFound(written) && !(update.options.retry_at_sibling_limit && MetSiblingLimit(written)))
+    return std::nullopt;
   Connection& connection = *update.connection;
   const uint64_t most = uint64_t{500} << std::min(update.collisions++, kDoublingsMax);
   const TimePoint again = connection.Now() + std::chrono::microseconds(connection.Random() % most);

@@ -33,10 +33,12 @@ absl::Status CheckPut(const PutRequest& put, uint64_t now_ms) {
 }
 
 absl::Status CheckRoomBeside(const std::vector<Value>& siblings, const std::string& value) {
-  if (siblings.size() >= rules::kDefaultSiblings) return rules::TooManySiblings(siblings.size());
+  if (siblings.size() >= rules::kDefaultSiblings)
+    return WithReason(rules::TooManySiblings(siblings.size()), Reason::kTooManySiblings);
   size_t bytes = value.size() + kBytesBesideValue;
   for (const Value& sibling : siblings) bytes += sibling.bytes.size();
-  return bytes > rules::kDefaultRecordBytes ? rules::RecordTooLarge(bytes) : absl::OkStatus();
+  if (bytes <= rules::kDefaultRecordBytes) return absl::OkStatus();
+  return WithReason(rules::RecordTooLarge(bytes), Reason::kTooManySiblings);
 }
 
 absl::StatusOr<int64_t> SumOf(const PutRequest& add, const std::vector<Value>& siblings) {

@@ -317,6 +317,7 @@ std::optional<Micros> Node::next_deadline() const {
 
 void Node::StepPageRead(const Turn& turn, PageRead read) {
   PageRequest& request = read.request;
+  assert(request.for_a_client() || !request.page.is_filtered());  // Other pages may be stored or compared.
   if (request.use == PageRequest::Use::kFetch &&
       (request.layout.fence != mark().fence ||
        (request.for_a_client() && request.layout.reads_other != mark().reads_other))) {

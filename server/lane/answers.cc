@@ -19,12 +19,9 @@ constexpr uint64_t kSumsBudget = 2 * peer::CompareSums::kBlocksMax * RowBlocks::
 // What one page may leave out, by the same count. Pages for clients wait behind it.
 constexpr uint64_t kLeftOutMax = 16 * RowBlocks::kBlockCost;
 
-// One that cannot be decoded stays as it is, for its coordinator to say so.
-std::string WithoutValues(std::string_view bytes) {
-  absl::StatusOr<Record> record = DecodeRecord(bytes);
-  if (!record.ok()) return std::string(bytes);
-  for (Version& version : record->versions) version.value.clear();
-  return EncodeRecord(*record);
+bool HasPrefix(std::string_view row_key, std::string_view prefix) {
+  RowKeyParts parts;
+  return ParseRowKey(row_key, parts) && parts.key.starts_with(prefix);
 }
 
 EngineWrite Fact(std::string_view key, std::string value) {
@@ -62,7 +59,16 @@ peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
   const Table table = IsHintKey(page.after)      ? Table::kHints
                       : IsCollectKey(page.after) ? Table::kCollect
                                                  : Table::kRows;
+  // A coordinator reads many ranges at once by asking each for few bytes, so those also limit the search.
+  const uint64_t search_max = 4 * (1 + uint64_t{page.bytes_max} / 1024);
   const auto take = [&](std::string_view row_key, std::string_view record) {
+    if (!page.key_prefix.empty() && !HasPrefix(row_key, page.key_prefix)) {
+      left_out += CostOfRow(record);
+      if (left_out <= search_max) return true;
+      reply.rows.push_back({std::string(row_key), EmptyRecord()});  // It says how far the search got.
+      reply.complete = false;
+      return false;
+    }
     const bool left_out_enough = left_out > kLeftOutMax;
     if (page.newer_than != 0 && !left_out_enough && NewestCounter(record) <= page.newer_than) {
       left_out += CostOfRow(record);

@@ -29,7 +29,7 @@ class Lane {
   // reads seldom wait, a turn looks for only so many rows, and the readers share the rest among all cores.
   static constexpr size_t kLooksMax = 8;
   // So many pages are read for clients at a time, and so many for repair and rebalancing.
-  static constexpr size_t kClientsPagesMax = kReadBytesMax / peer::FetchPage::kBytesMax;
+  static constexpr size_t kClientsPagesMax = 32;
   static constexpr size_t kOtherPagesMax = 8;
   static constexpr Micros kPageWaitMax =
       Seconds(2);  // for a place among those; then a peer's page is refused

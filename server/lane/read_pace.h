@@ -6,11 +6,14 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "server/core/base/time.h"
+
 namespace gyre {
 
 class ReadPace {
  public:
   static constexpr size_t kBatchRowsMax = 16;
+  static constexpr Micros kQuickRead = {50};  // A quicker one has not waited for a device.
 
   // One batch: `waits` of its `file_reads` had to wait.
   void Count(size_t file_reads, size_t waits) {

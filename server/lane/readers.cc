@@ -3,28 +3,24 @@
 
 #include <algorithm>
 #include <iterator>
-#include <sys/resource.h>
 #include <utility>
 
 #include "server/lane/thread_name.h"
+#include "server/lane/thread_sleeps.h"
 
 namespace gyre {
 namespace {
 
 constexpr size_t kBatchBytesMax = 256 << 10;  // the rest of a batch of large rows goes back to the queue
-constexpr Micros kQuickRead = {50};           // a quicker one has not waited for a device
-
-// How often this thread has slept so far. Losing the processor to another thread does not count.
-int64_t SleepsOfThisThread() {
-  rusage usage{};
-  getrusage(RUSAGE_THREAD, &usage);
-  return usage.ru_nvcsw;
-}
 
 }  // namespace
 
 Readers::Readers(Store& store, Clock& clock, LaneInbox& lane, size_t cores)
-    : store_(store), clock_(clock), lane_(lane), cores_(std::max<size_t>(2, cores)) {}
+    : store_(store),
+      clock_(clock),
+      lane_(lane),
+      cores_(std::max<size_t>(2, cores)),
+      pages_(store, clock, lane) {}
 
 void Readers::ReadRows(std::vector<std::string> row_keys) {
   const Micros now = clock_.Read().steady;
@@ -43,27 +39,13 @@ void Readers::RowsTaken(size_t bytes) {
   untaken_bytes_ -= static_cast<int64_t>(bytes);
 }
 
-void Readers::ReadPage(PageRequest request) {
-  const absl::MutexLock lock(&pages_mutex_);
-  pages_.push_back(std::move(request));
-}
-
-void Readers::FinishSums(BegunSums begun) {
-  const absl::MutexLock lock(&pages_mutex_);
-  sums_.push_back(std::move(begun));
-}
-
 void Readers::Stop() {
   {
     const absl::MutexLock lock(&mutex_);
     stopping_ = true;
   }
-  {
-    const absl::MutexLock lock(&pages_mutex_);
-    pages_stopping_ = true;
-  }
+  pages_.Stop();
   row_threads_.Join();
-  page_threads_.Join();
 }
 
 // Only when more is asked for: a queue that does not grow is worked off, also after a pause of the process.
@@ -125,43 +107,10 @@ Readers::Tally Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& 
     const Micros begun = std::exchange(now, clock_.Read().steady);
     tally.bytes += BytesRead(row.record);
     if (row.from_file) ++tally.file_reads;
-    if (row.from_file && now - begun > kQuickRead) ++tally.slow_reads;
+    if (row.from_file && now - begun > ReadPace::kQuickRead) ++tally.slow_reads;
     answers.emplace_back(RowRead{std::move(batch.front().row_key), std::move(row.record), row.from_file});
   }
   return tally;
-}
-
-void Readers::PageLoop() {
-  NameThisThread("pages");
-  const auto may_sum = [this]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
-    return !sums_.empty() && summing_ < kSumThreads;
-  };
-  const auto woken = [&]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
-    return pages_stopping_ || !pages_.empty() || may_sum();
-  };
-  const absl::MutexLock lock(&pages_mutex_);
-  for (;;) {
-    pages_mutex_.Await(absl::Condition(&woken));
-    if (pages_stopping_) return;
-    page_threads_.KeepOneFree(++paging_, kPageThreads);
-    if (may_sum()) {
-      BegunSums begun = std::move(sums_.front());
-      sums_.pop_front();
-      ++summing_;
-      pages_mutex_.Unlock();
-      lane_.Push(gyre::FinishSums(store_.blocks(), std::move(begun)));
-      pages_mutex_.Lock();
-      --summing_;
-    } else {
-      PageRequest request = std::move(pages_.front());
-      pages_.pop_front();
-      pages_mutex_.Unlock();
-      peer::FetchPageReply page = PageOf(store_.engine(), request.page);
-      lane_.Push(PageRead{std::move(request), std::move(page)});
-      pages_mutex_.Lock();
-    }
-    --paging_;
-  }
 }
 
 }  // namespace gyre

@@ -8,7 +8,7 @@
 // To put a block into the cache costs about as much as to read it again from the page cache. So of rows that
 // are read together, only the first leaves its blocks there. Blocks that are often wanted still get in soon.
 //
-// Most nodes never need all these threads. So there is one of each kind at first, and the last free one
+// Most nodes never need all these threads. So there is one at first, and the last free one
 // starts another when it takes work. They stay until Stop.
 //
 // Threads: any.
@@ -20,11 +20,12 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "server/lane/answers.h"
 #include "server/lane/growing_threads.h"
 #include "server/lane/lane_inbox.h"
+#include "server/lane/page_readers.h"
 #include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
 #include "storage/store/store.h"
@@ -34,9 +35,6 @@ namespace gyre {
 class Readers {
  public:
   static constexpr size_t kRowThreads = 32;
-  static constexpr size_t kPageThreads = 4;
-  static constexpr size_t kSumThreads =
-      2;  // of those: sums may read for a second, and clients need the others
   // No row is begun while the lane has yet to take so many bytes of rows.
   static constexpr int64_t kUntakenBytesMax = 16 << 20;
   // A row that has waited so long for a thread is answered with UNAVAILABLE. That bounds the queue, and the
@@ -51,9 +49,9 @@ class Readers {
   bool ReadsWait() const { return reads_wait_.load(std::memory_order_relaxed); }
   void ReadRows(std::vector<std::string> row_keys);
   void RowsTaken(size_t bytes);
-  void ReadPage(PageRequest request);
-  // Reads the rows that these sums still lack, and answers with a SumsRead.
-  void FinishSums(BegunSums begun);
+  // As in PageReaders.
+  void ReadPage(PageRequest request) { pages_.ReadPage(std::move(request)); }
+  void FinishSums(BegunSums begun) { pages_.FinishSums(std::move(begun)); }
 
   // Waits for the reads under way; the others are never answered. Idempotent.
   void Stop();
@@ -73,7 +71,6 @@ class Readers {
   };
 
   void RowLoop();
-  void PageLoop();
   size_t RowThreadsMax() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void PublishPace() ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   bool HasRowsToRead() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
@@ -94,16 +91,9 @@ class Readers {
   ReadPace pace_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
 
-  absl::Mutex pages_mutex_;
-  std::deque<PageRequest> pages_ ABSL_GUARDED_BY(pages_mutex_);
-  std::deque<BegunSums> sums_ ABSL_GUARDED_BY(pages_mutex_);
-  size_t paging_ ABSL_GUARDED_BY(pages_mutex_) = 0;   // threads at work
-  size_t summing_ ABSL_GUARDED_BY(pages_mutex_) = 0;  // of those
-  bool pages_stopping_ ABSL_GUARDED_BY(pages_mutex_) = false;
-
-  // Each grows under its mutex, and only until it is told to stop.
+  // It grows under the mutex, and only until it is told to stop.
   GrowingThreads row_threads_{[this] { RowLoop(); }};
-  GrowingThreads page_threads_{[this] { PageLoop(); }};
+  PageReaders pages_;
 };
 
 }  // namespace gyre

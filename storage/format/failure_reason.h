@@ -19,7 +19,8 @@ enum class FailureReason : uint8_t {
   kNeedsZones,
   kRelayFailed,
   kDiskFull,
-  kReplicaExhausted
+  kReplicaExhausted,
+  kTooManySiblings
 };
 
 inline constexpr char kFailureReasonPayload[] = "gyre/failure-reason";

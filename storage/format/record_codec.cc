@@ -353,6 +353,13 @@ absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& th
   return MergeAtCuts(low, high, rule, Values::kSkipped);
 }
 
+std::string WithoutValues(std::string_view record) {
+  absl::StatusOr<Record> decoded = DecodeRecord(record);
+  if (!decoded.ok()) return std::string(record);
+  for (Version& version : decoded->versions) version.value.clear();
+  return EncodeRecord(*decoded);
+}
+
 bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired) {
   if (theirs == nullptr || OldestCounter(*theirs) > cut) return false;
   const absl::StatusOr<Record> other = Decode(*theirs, Values::kSkipped);

@@ -80,6 +80,10 @@ uint64_t CollectibleFrom(std::string_view record);
 // collection.
 RecordBytes Collected(RecordBytes record, uint64_t cut, uint64_t expired = 0);
 
+// The record with every value emptied, for a reader that needs only the versions. The result must never be
+// stored. Bytes that cannot be decoded stay as they are, so that the reader reports the damage.
+std::string WithoutValues(std::string_view record);
+
 // Merges two encoded records. Returns `ours` or `theirs` itself (no new bytes) when the merge equals it; an
 // absent side (nullptr) is the empty record. DATA_LOSS when a side that is looked at cannot be decoded:
 // `ours` is not when there is no `theirs`, nor are equal bytes.

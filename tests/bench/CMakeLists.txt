@@ -24,12 +24,14 @@ bench_proto(etcd_proto etcd)
 add_executable(unary_load programs/unary_load.cc)
 target_link_libraries(unary_load PRIVATE etcd_proto gyre_proto)
 
-# Only tests/bench/availability builds these. tests/lint notices if they no longer compile.
+# Only their benchmarks build these. tests/lint notices if they no longer compile.
 foreach(program availability_load availability_locks availability_etcd)
   add_executable(${program} EXCLUDE_FROM_ALL programs/${program}.cc)
   target_link_libraries(${program} PRIVATE gyre_client)
 endforeach()
 target_link_libraries(availability_etcd PRIVATE etcd_proto)
+add_executable(ycsb_load EXCLUDE_FROM_ALL programs/ycsb_load.cc)
+target_link_libraries(ycsb_load PRIVATE gyre_client etcd_proto gyre_proto)
 add_library(slow_syncs MODULE EXCLUDE_FROM_ALL programs/slow_syncs.cc)
 
 add_library(slow_reads MODULE programs/slow_reads.cc)

@@ -62,7 +62,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(ScanOptions), 176u);
   EXPECT_EQ(sizeof(RangeOptions), 200u);
   EXPECT_EQ(sizeof(PartitionStats), 96u);
-  EXPECT_EQ(sizeof(UpdateOptions), 128u);
+  EXPECT_EQ(sizeof(UpdateOptions), 136u);
   EXPECT_EQ(sizeof(Acknowledgements), 8u);
   EXPECT_EQ(sizeof(PutResult), 72u);
   EXPECT_EQ(sizeof(DeleteResult), 56u);

@@ -59,8 +59,8 @@ class PageReader {
       absl::StatusOr<ScanPage> page = co_await Fetch(std::move(cursor));
       if (!page.ok()) throw FailureOf(page.status());
       for (std::span<ScanRow> rest = page->rows; !rest.empty() && !more_;) {
-        const std::span<ScanRow> rows =
-            rest.first(request_.index == nullptr ? rest.size() : std::min(window_, rest.size()));
+        const std::span<ScanRow> rows = rest.first(
+            request_.index == nullptr ? rest.size() : std::min<size_t>({window_, rest.size(), RowsWanted()}));
         rest = rest.subspan(rows.size());
         co_await VisitAll(rows);
         if (!rest.empty()) CheckTime();
@@ -99,11 +99,15 @@ class PageReader {
                     std::move(cursor));
   }
 
+  // How many more items fill the page, if they are as large as those so far.
+  uint64_t ItemsWanted() const {
+    const uint64_t by_count = request_.limit - items_;
+    return bytes_ == 0 ? by_count : std::min(by_count, (request_.bytes - bytes_) * items_ / bytes_ + 1);
+  }
+
   // More than is needed once rows were passed over, so that a long run of dead entries is not read one by
   // one.
-  uint64_t RowsWanted() const {
-    return std::min(std::max(request_.limit - items_, passed_over_), kRowsPerFetchMax);
-  }
+  uint64_t RowsWanted() const { return std::min(std::max(ItemsWanted(), passed_over_), kRowsPerFetchMax); }
 
   // Only the cluster knows a key's token, and so whether it belongs to a segment.
   Error FailureOf(const absl::Status& status) const {

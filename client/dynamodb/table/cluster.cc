@@ -35,6 +35,7 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
     case Reason::kRelayFailed:
     case Reason::kDiskFull:
     case Reason::kReplicaExhausted:
+    case Reason::kTooManySiblings:
     case Reason::kUntold:
       break;
   }

@@ -190,7 +190,7 @@ class GYRE_EXPORT Client {
   /// and the write are retried like any get and put. If the write's outcome stays unknown, the update does
   /// not start over, because that could apply the change twice. The value keeps its expiry, unless `options`
   /// or the keyspace give a ttl. `resolve` runs on the calling thread, and may make other calls. If it
-  /// throws, nothing is written.
+  /// throws, nothing is written. On a popular key, set UpdateOptions::retry_at_sibling_limit.
   ///
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
   /// again, until the timeout; then ABORTED.

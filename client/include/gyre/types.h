@@ -197,6 +197,11 @@ struct UpdateOptions {
   /// Cancels the update. CANCELLED means that nothing was written: if the write was already sent, the update
   /// waits for its result.
   std::stop_token stop = {};
+  /// Each concurrent update adds a sibling, so on a popular key the write can be refused with
+  /// Reason::kTooManySiblings. With this option, the update then waits briefly, reads again and calls the
+  /// resolver again, until the timeout. It does so only if the refused write cannot have been applied. Nodes
+  /// before 0.7 do not give that reason.
+  bool retry_at_sibling_limit = false;
 };
 
 /// The settings of a keyspace that never change.
@@ -220,6 +225,7 @@ enum class Reason : uint8_t {
   // Nodes before 0.7 give none of the following, and linearizable keyspaces never do.
   kDiskFull,  ///< with RESOURCE_EXHAUSTED: the disk of the last node that coordinated the write is full
   kReplicaExhausted,  ///< with UNKNOWN: a replica that the write needed is full or overloaded
+  kTooManySiblings,   ///< with RESOURCE_EXHAUSTED: a put would exceed limits.siblings or limits.record_bytes
 };
 
 /// For a call that reached too few replicas: how many answered, and how many were needed.

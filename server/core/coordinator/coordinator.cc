@@ -125,6 +125,8 @@ void Coordinator::Tick(const Turn& turn) {
     Dispatch(*id, &CallOp::OnAlarm, turn);
     ReplyToEnded(turn);  // A call that fails over submits a command, which can end at once.
   }
+  env_.replace_gate.DropEnded([&](OpId id) { return ops_.Find(id) == nullptr; });
+  while (const std::optional<OpId> id = env_.replace_gate.TakeNext()) Dispatch(*id, &WriteOp::PassGate, turn);
 }
 
 void Coordinator::ReplyToEnded(const Turn& turn) {

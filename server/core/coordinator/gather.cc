@@ -3,6 +3,7 @@
 
 #include <absl/container/inlined_vector.h>
 #include <algorithm>
+#include <cassert>
 
 #include "server/core/coordinator/record_values.h"
 
@@ -11,7 +12,9 @@ namespace gyre {
 auto Gather::Ask(const Turn& turn, OpId op) const {
   return [this, &turn, op](NodeId to) {
     const ReplicaSet& replicas = fanout_.replicas();
-    turn.Send(to, op, peer::FetchRow{row_key_, replicas.hint_for(replicas.SlotOf(to)), write_id_, marks_});
+    turn.Send(
+        to, op,
+        peer::FetchRow{row_key_, replicas.hint_for(replicas.SlotOf(to)), write_id_, marks_, without_values_});
   };
 }
 
@@ -90,6 +93,7 @@ size_t Gather::bytes() const {
 }
 
 std::vector<NodeId> Gather::Stale(const RecordBytes& merged) const {
+  assert(!without_values_);
   std::vector<NodeId> stale;
   for (int slot = 0; slot < fanout_.replicas().size(); ++slot) {
     const bool answered = (good_ >> slot & 1) != 0 && !fanout_.replicas().hint_for(slot);

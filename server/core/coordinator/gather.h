@@ -23,6 +23,9 @@ class Gather {
          bool marks = true)
       : fanout_(replicas, need), row_key_(std::move(row_key)), write_id_(write_id), marks_(marks) {}
 
+  // The answers may then lack their values, so they are no use for read repair. Call it before Start.
+  void OmitValues() { without_values_ = true; }
+  bool without_values() const { return without_values_; }
   // `cuts`: what the coordinator knows now, before any replica has read the row.
   void Start(const Turn& turn, OpId op, const Cuts& cuts = {});
   void AskNext(const Turn& turn, OpId op);
@@ -67,6 +70,7 @@ class Gather {
   uint64_t forgotten_ = 0;  // these two as in Cuts, at the start
   uint64_t highest_ = 0;
   bool marks_ = true;
+  bool without_values_ = false;
   Quorum::Slots good_ = 0;  // bit per slot: records_ holds its answer
   std::array<CutRecord, Quorum::kReplicasMax> records_;
 };

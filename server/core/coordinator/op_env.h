@@ -10,6 +10,7 @@
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/coordinator/latency.h"
 #include "server/core/coordinator/op_table.h"
+#include "server/core/coordinator/replace_gate.h"
 #include "server/core/coordinator/reply_sender.h"
 #include "server/core/coordinator/restarts.h"
 #include "server/core/coordinator/silent_peers.h"
@@ -58,6 +59,7 @@ struct OpEnv {
   // Updated by operations.
   size_t answer_bytes = 0;                // Rows that gets and scans hold until they reply (HeldBytes).
   std::vector<OpId> awaiting_clock = {};  // Writes that cannot get a timestamp yet.
+  ReplaceGate replace_gate{replica};
   ReadLatencies read_latencies = {};
   SilentPeers silent_peers = {};
   ReplicaRangesCache scan_ranges = {};

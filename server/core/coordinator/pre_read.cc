@@ -85,6 +85,8 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
   Fanout& fanout = gather_.fanout();
   if (reason == PreReadReason::kDeleteWithoutContext || reason == PreReadReason::kKeepsExpiry)
     fanout.AllowExtension(now, LastMomentToBegin(turn, request, deadline));
+  // Only this write is sure to remove every version that it reads.
+  if (reason == PreReadReason::kDeleteWithoutContext) gather_.OmitValues();
   gather_.Start(turn, op, env.replica.cuts());
   for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
   // A put is usually retried because a replica hangs, and it has little time left for a hedged request.
@@ -145,7 +147,7 @@ absl::StatusOr<PreReadResult> PreRead::Result() const {
   absl::StatusOr<CutRecord> merged = gather_.Merged(request_.keyspace->conflict);
   if (!merged.ok()) return merged.status();
   if (merged->record == nullptr) merged->record = EmptyRecord();
-  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_};
+  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_, gather_.without_values()};
 }
 
 }  // namespace gyre

@@ -35,9 +35,10 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
                                         bool coordinates_as_fallback);
 
 struct PreReadResult {
-  CutRecord merged;            // Its record is never nullptr once a pre-read has ended.
-  Gather::Recall recall = {};  // For a retry: what the replicas remember of earlier attempts.
-  uint64_t mint_floor = 0;     // For a restore: Watermarks::timestamp_floor from before the read.
+  CutRecord merged;             // Its record is never nullptr once a pre-read has ended.
+  Gather::Recall recall = {};   // For a retry: what the replicas remember of earlier attempts.
+  uint64_t mint_floor = 0;      // For a restore: Watermarks::timestamp_floor from before the read.
+  bool without_values = false;  // The write must remove all versions of `merged`, which may lack values.
 };
 
 // A part of WriteOp. It reads a majority of the quorum group. Before a delete, it consults the other replicas

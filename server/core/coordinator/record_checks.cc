@@ -3,6 +3,7 @@
 
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/call_errors.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 
@@ -41,9 +42,11 @@ absl::Status CheckCanAddVersion(const OpEnv& env, const WriteRequest& request, c
 
 absl::Status CheckRecordGrowth(const NodeLimits& limits, RecordSize before, RecordSize after) {
   if (after.siblings > limits.siblings && after.siblings > before.siblings)
-    return rules::TooManySiblings(before.siblings);
-  if (after.bytes > limits.record_bytes && after.bytes > before.bytes)
-    return rules::RecordTooLarge(after.bytes);
+    return WithFailureReason(rules::TooManySiblings(before.siblings), FailureReason::kTooManySiblings);
+  if (after.bytes > limits.record_bytes && after.bytes > before.bytes) {
+    return WithFailureReason(rules::RecordTooLarge(after.bytes),
+                             after.siblings > 1 ? FailureReason::kTooManySiblings : FailureReason::kUntold);
+  }
   return absl::OkStatus();
 }
 

@@ -20,10 +20,20 @@ Micros DeadlineOfBatch(const ScanOp::Progress& scan) {
   return scan.page.begun() ? scan.page.due_at() : scan.deadline;
 }
 
+// A page of a partition held only tombstones, as the head of a queue does. Each further page is four times as
+// large, so a long run of them takes few round trips, and a short one fetches little beyond its end. Returns
+// 0 after the largest page: the call then ends without rows, and the client continues.
+uint32_t NextSkipBytes(const peer::FetchPage& last) {
+  constexpr uint32_t kFirstBytes = 4 << 10;
+  if (!last.of_partition) return 0;
+  if (last.rows_max < ScanCall::kRowsMax) return kFirstBytes;
+  return last.bytes_max < peer::FetchPage::kBytesMax ? 4 * last.bytes_max : 0;
+}
+
 }  // namespace
 
 void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Micros deadline,
-                   bool full_pages) {
+                   uint32_t skip_bytes) {
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return env.replies.Fail(turn, origin, found.status());
   origin.keyspace = (*found)->id;
@@ -32,11 +42,11 @@ void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call,
   ScanPage page(call, turn.now.steady, deadline);
   BeginBatch(turn, env, origin,
              {turn.view(), *found, std::move(call), deadline, std::move(page), HeldBytes(&env.answer_bytes)},
-             full_pages);
+             skip_bytes);
 }
 
 void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Progress&& scan,
-                        bool full_pages) {
+                        uint32_t skip_bytes) {
   const KeyspaceSpec& keyspace = *scan.keyspace;
   const KeyspaceSpec& read = AsRead(turn, keyspace);
   const std::string_view region = origin.region(turn);
@@ -51,7 +61,10 @@ void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Prog
     if (!need.ok()) return env.replies.Fail(turn, origin, need.status());
     if (plan->page.after >= plan->page.end) break;
     scan.page.Limit(plan->page);
-    if (full_pages) plan->page.rows_max = ScanCall::kRowsMax;
+    if (skip_bytes != 0) {
+      plan->page.rows_max = ScanCall::kRowsMax;
+      plan->page.bytes_max = skip_bytes;
+    }
     // Only the stored value of a linearizable key says whether the key exists.
     if (keyspace.linearizable()) plan->page.without_values = false;
     plan->page.tells_contested = call.mark_unsettled && keyspace.linearizable();
@@ -117,16 +130,15 @@ void ScanOp::AddFinishedRanges(const Turn& turn) {
       return SendPageOrFail(turn, std::move(status));
 
     scan_.call.cursor = page.result().next_cursor;
-    const bool small_page = merge.page().of_partition && merge.page().rows_max < ScanCall::kRowsMax;
-    if (small_page && page.result().rows.empty() && !scan_.call.cursor.empty()) {
-      // It held only tombstones, as the head of a queue does. Skip them in large steps.
-      Begin(turn, env(), origin(), std::move(scan_.call), scan_.deadline, /*full_pages=*/true);
+    const bool found_nothing = page.result().rows.empty() && !scan_.call.cursor.empty();
+    if (const uint32_t skip_bytes = found_nothing ? NextSkipBytes(merge.page()) : 0) {
+      Begin(turn, env(), origin(), std::move(scan_.call), scan_.deadline, skip_bytes);
       return EndWithoutReply();
     }
   }
   if (page.full() || turn.now.steady >= page.due_at() || env().draining || scan_.view != turn.view())
     return SendPage(turn);
-  BeginBatch(turn, env(), origin(), std::move(scan_), /*full_pages=*/false);
+  BeginBatch(turn, env(), origin(), std::move(scan_), /*skip_bytes=*/0);
   EndWithoutReply();
 }
 

@@ -20,9 +20,9 @@ namespace gyre {
 // the problem.
 class ScanOp final : public CallOp {
  public:
-  // With `full_pages`, replicas are asked for the largest page, however few rows the call wants.
+  // Unless `skip_bytes` is 0, replicas are asked for so many bytes of rows, however few rows the call wants.
   static void Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Micros deadline,
-                    bool full_pages = false);
+                    uint32_t skip_bytes = 0);
 
   // What one batch hands to the next.
   struct Progress {
@@ -48,7 +48,7 @@ class ScanOp final : public CallOp {
 
  private:
   static void BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Progress&& scan,
-                         bool full_pages);
+                         uint32_t skip_bytes);
   void AddFinishedRanges(const Turn& turn);
   absl::Status AddToPage(const Turn& turn, Range& range);
   void SendPage(const Turn& turn);

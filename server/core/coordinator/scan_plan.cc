@@ -79,7 +79,10 @@ absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keys
   const std::string end = RowKeyCeiling(keyspace.id, last ? call.last_token : range.end.value);
   return ScanPlan{.replicas = keyspace.local_quorums ? ReplicaSet::ToRead(*view, keyspace, range.end, region)
                                                      : ReplicaSet::OfMembers(*view, range.members),
-                  .page = {.after = std::move(after), .end = end},
+                  .page = {.after = std::move(after),
+                           .end = end,
+                           .without_values = call.keys_only,
+                           .key_prefix = call.prefix},
                   .next_range = last ? "" : end};
 }
 

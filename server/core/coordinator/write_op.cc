@@ -18,6 +18,15 @@
 #include "storage/format/context_codec.h"
 
 namespace gyre {
+namespace {
+
+[[maybe_unused]] bool HasNoVersionOf(const std::string& record, const std::string& other) {
+  return std::ranges::none_of(PutsOf(record), [&](const NamedWrite& put) {
+    return put.dot.counter <= SeenCounter(other, put.dot.actor);
+  });
+}
+
+}  // namespace
 
 template <typename WriteCall>
 void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Micros deadline) {
@@ -58,6 +67,7 @@ WriteOp::WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& reque
       deadline_(deadline),
       request_(std::move(request)),
       local_(env.replica, request_, hint_for),
+      reservation_(env.replace_gate.NewReservation()),
       replicator_(env, id, request_.row_key, route) {}
 
 void WriteOp::Run(const Turn& turn) {
@@ -73,6 +83,7 @@ void WriteOp::Run(const Turn& turn) {
   if (*load == LocalCopy::Load::kNotMergeable) return RestartLater(turn);
 
   // An ordinary put takes none of these branches.
+  if (MustWaitAtGate(base)) return;
   if (request_.restores) return Restore(turn, base);
   if (const PutCall* const put = request_.put()) {
     const Version* const earlier = FindWrite(base.record, put->write_id);
@@ -156,6 +167,7 @@ void WriteOp::ReplicateChanged(const Turn& turn, const WriteBase& base, size_t s
 
 void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes record,
                         const CausalContext& reply_context) {
+  assert(!found_.without_values || HasNoVersionOf(*record, *found_.merged.record));
   if (coordinates_as_fallback()) {
     if (absl::Status status = local_.CheckHintIsRecent(record); !status.ok()) return Refuse(turn, status);
   }
@@ -166,6 +178,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   if (PutCall* const put = request_.put()) std::string().swap(put->value);
 
   local_.Store(turn, id(), base, record);
+  reservation_.Clear();  // The replica now counts the replaced record.
   replicator_.Start(turn, std::move(record), local_.cut());
   CheckQuorum(turn);
 }
@@ -198,6 +211,25 @@ void WriteOp::StoreHintsAndEnd(const Turn& turn) {
   assert(was_sent());
   replicator_.StoreHints(turn, coordinates_as_fallback());
   End();
+}
+
+bool WriteOp::MustWaitAtGate(const WriteBase& base) {
+  const size_t stored = base.row->latest ? base.row->latest->size() : 0;
+  if (stored <= ReplaceGate::kFreeBytes || replaced_bytes_ != 0) return false;
+  if (!request_.is_delete() && stored <= request_.put()->value.size() + ReplaceGate::kFreeBytes) return false;
+  replaced_bytes_ = stored;
+  ReplaceGate& gate = env().replace_gate;
+  if (!gate.is_open()) {
+    gate.Enqueue(id());
+    return true;
+  }
+  reservation_.Take(replaced_bytes_, SIZE_MAX);
+  return false;
+}
+
+void WriteOp::PassGate(const Turn& turn) {
+  reservation_.Take(replaced_bytes_, SIZE_MAX);
+  Run(turn);
 }
 
 void WriteOp::StartPreRead(const Turn& turn, PreReadReason reason) {

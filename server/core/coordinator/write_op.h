@@ -41,6 +41,9 @@ class WriteOp final : public CallOp {
   // called again from the top, because other writes may have changed the row.
   void Run(const Turn& turn);
 
+  // The write has waited at the ReplaceGate, and may go on.
+  void PassGate(const Turn& turn);
+
   void OnStoreReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply) override;
   void OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) override;
   void OnRowUnreadable(const Turn& turn, const absl::Status& status);
@@ -56,7 +59,7 @@ class WriteOp final : public CallOp {
   //     │    ▼
   //   kPreReading          Both stages on the left can also lead to kAwaitingRestart.
   enum class Stage : uint8_t {
-    kPreparing,        // It waits for its row, or for a timestamp.
+    kPreparing,        // It waits for its row, the ReplaceGate or a timestamp.
     kPreReading,       // It waits for the pre-read.
     kAwaitingRestart,  // The pre-read is unusable. The write starts over at the next alarm.
     kReplicating,      // It waits for W acknowledgements.
@@ -74,6 +77,7 @@ class WriteOp final : public CallOp {
   void StoreHintsAndEnd(const Turn& turn);
 
   // Steps that few writes take.
+  bool MustWaitAtGate(const WriteBase& base);
   void StartPreRead(const Turn& turn, PreReadReason reason);
   void CheckPreRead(const Turn& turn);
   void ReplicateEarlierAttempt(const Turn& turn, WriteBase& base, const Version& earlier);
@@ -99,6 +103,8 @@ class WriteOp final : public CallOp {
   const Micros deadline_;
   WriteRequest request_;
   LocalCopy local_;
+  size_t replaced_bytes_ = 0;  // Set once the write has come to the ReplaceGate.
+  HeldBytes reservation_;
   std::unique_ptr<PreRead> pre_read_;  // Set only in kPreReading.
   PreReadResult found_;
   Replicator replicator_;

@@ -91,6 +91,7 @@ struct FetchRow {
   NodeId hint_for;    // set: the receiver is a fallback; NOT_FOUND when it holds nothing for that node
   WriteId write_id;   // set: of a put that is retried; the reply says what is remembered of it
   bool marks = true;  // and if it was superseded, so does the record. Not where the last write wins
+  bool without_values = false;  // The reply may lack the values. It must then never be stored or sent on.
 };
 struct FetchReply {
   absl::StatusCode code = absl::StatusCode::kOk;
@@ -117,7 +118,11 @@ struct FetchPage {
   // Set: rows without a higher counter are left out, except one that ends the page when many were. Not sent.
   uint64_t newer_than = 0;
   bool tells_contested = false;
+  // Rows whose key lacks this prefix are left out. If many were, one ends the page, with an empty record.
+  std::string key_prefix = {};
 
+  // Whether the reply may lack values or rows, so that only a client's scan can use it.
+  bool is_filtered() const { return without_values || !key_prefix.empty(); }
   // The lowest row key that it may hold.
   std::string first() const { return of_partition ? after : after + '\0'; }
 };
@@ -295,6 +300,7 @@ struct RowCommit {
   RowCause cause = RowCause::kMerged;
   RowEntry* row = nullptr;  // in the row table, where it stays until then
   Micros since;             // when this node was asked; zero: not to be told when it took long
+  uint64_t charge = 0;      // its part of Replica::bytes_on_the_way
 };
 
 // Inputs.

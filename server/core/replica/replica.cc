@@ -11,8 +11,10 @@
 namespace gyre {
 namespace {
 
-uint64_t BytesOf(const std::string& row_key, const RecordBytes& record) {
-  return row_key.size() + (record ? record->size() : 0);
+// A small change keeps the large record that it replaces in memory until it is durable.
+uint64_t ChargeOf(const RowCommit& change) {
+  const auto size = [](const RecordBytes& record) { return record ? record->size() : 0; };
+  return change.row_key.size() + std::max(size(change.before), size(change.after));
 }
 
 // Rows of one page share an answer, which saves the lane a message for each row.
@@ -200,6 +202,8 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (refilling()) reply.cut = row_cuts().ForRefilledRanges();
   reply.expects_hints = expected_hints_.any(turn.now.steady);
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
+  if (fetch.without_values && reply.record != nullptr)
+    reply.record = std::make_shared<const std::string>(WithoutValues(*reply.record));
   answer(std::move(reply));
 }
 
@@ -260,10 +264,11 @@ void Replica::Write(const Turn& turn, OpId op, const std::string& row_key, RowTa
 }
 
 void Replica::Commit(const Turn& turn, RowCommit change) {
-  bytes_on_the_way_ += BytesOf(change.row_key, change.after);
   if (IsHintKey(change.row_key)) hints_.OnCommitBegun(change);
   ++commits_begun_;
   change.before = change.row->latest;
+  change.charge = ChargeOf(change);
+  bytes_on_the_way_ += change.charge;
   rows_.Change(*change.row, change.after);
   turn.out.commits.push_back(std::move(change));
 }
@@ -284,7 +289,7 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
   }
   uint32_t unanswered = 0;  // rows that the next answer is for
   for (const RowCommit& row : rows) {
-    bytes_on_the_way_ -= BytesOf(row.row_key, row.after);
+    bytes_on_the_way_ -= row.charge;
     const bool is_hint = IsHintKey(row.row_key);
     if (is_hint) hints_.OnCommitEnded(row, ok);
     if (ok) {

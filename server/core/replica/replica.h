@@ -141,6 +141,8 @@ class Replica {
 
   // Whether a row or the clock's state is on its way to the disk.
   bool awaits_disk() const { return commits_begun_ != commits_ended_ || clock_on_its_way_; }
+  // The memory that changes hold until they are durable.
+  uint64_t bytes_on_the_way() const { return bytes_on_the_way_; }
   // Too much waits for the disk already: whoever can wait with what leads to more commits should.
   bool disk_is_behind() const {
     return bytes_on_the_way_ > kBytesOnTheWayMax || disputed_.size() > kDisputedMax / 8;

@@ -159,8 +159,9 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       const absl::StatusOr<WriteId> write_id =
           ToWriteId(marks ? from.fetch().write_id() : from.fetch().unmarked_write_id());
       if (!write_id.ok()) return write_id.status();
-      message.body = peer::FetchRow{std::move(*from.mutable_fetch()->mutable_row_key()),
-                                    NodeId{from.fetch().hint_for()}, *write_id, marks};
+      message.body =
+          peer::FetchRow{std::move(*from.mutable_fetch()->mutable_row_key()), NodeId{from.fetch().hint_for()},
+                         *write_id, marks, from.fetch().without_values()};
       return message;
     }
     case v1::PeerMessage::kFetchReply: {
@@ -176,6 +177,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     case v1::PeerMessage::kFetchPage: {
       v1::FetchPage& page = *from.mutable_fetch_page();
       if (!GoodSpan(page.after(), page.end())) return Refused("a page ends before it begins");
+      if (page.move() && (page.without_values() || !page.key_prefix().empty()))
+        return Refused("a page that is to be stored must have all its rows and values");
       message.body = peer::FetchPage{std::move(*page.mutable_after()),
                                      std::move(*page.mutable_end()),
                                      page.rows_max(),
@@ -186,7 +189,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                      page.reverse(),
                                      page.without_values(),
                                      /*newer_than=*/0,
-                                     page.tells_contested()};
+                                     page.tells_contested(),
+                                     std::move(*page.mutable_key_prefix())};
       return message;
     }
     case v1::PeerMessage::kFetchPageReply: {

@@ -165,6 +165,7 @@ struct ToWire {
   void operator()(peer::FetchRow& from) const {
     to.mutable_fetch()->set_row_key(std::move(from.row_key));
     to.mutable_fetch()->set_hint_for(from.hint_for.value);
+    to.mutable_fetch()->set_without_values(from.without_values);
     if (from.write_id.empty()) return;
     v1::FetchRow& fetch = *to.mutable_fetch();
     *(from.marks ? fetch.mutable_write_id() : fetch.mutable_unmarked_write_id()) = FromWriteId(from.write_id);
@@ -189,6 +190,7 @@ struct ToWire {
     page.set_reverse(from.reverse);
     page.set_without_values(from.without_values);
     page.set_tells_contested(from.tells_contested);
+    if (!from.key_prefix.empty()) page.set_key_prefix(std::move(from.key_prefix));
   }
   void operator()(peer::FetchPageReply& from) const {
     v1::FetchPageReply& reply = *to.mutable_fetch_page_reply();

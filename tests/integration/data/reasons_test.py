@@ -21,6 +21,14 @@ class Reasons(ClusterTest):
         self.assert_refused(lambda: self.nodes[0].get(b"card", contexts=[context]),
                             "REASON_FOREIGN_CONTEXT", "another key or keyspace")
 
+    def test_siblings_that_are_too_large_together(self) -> None:
+        nothing = self.nodes[0].get(b"popular").context
+
+        def put_siblings() -> None:
+            for _ in range(40):
+                self.nodes[0].put(b"popular", b"v" * 1_000_000, context=nothing)
+        self.assert_refused(put_siblings, "REASON_TOO_MANY_SIBLINGS", "limits.record_bytes")
+
     def test_more_replicas_than_members(self) -> None:
         self.assert_refused(lambda: self.cluster.create_keyspace("five", n=5, conflict="linearizable"),
                             "REASON_TOO_FEW_MEMBERS", "needs a member for each")

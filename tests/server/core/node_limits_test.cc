@@ -3,6 +3,7 @@
 
 #include "server/core/node.h"
 #include "storage/format/context_codec.h"
+#include "storage/format/failure_reason.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/driven_node.h"
 
@@ -16,7 +17,9 @@ TEST_F(NodeTest, TooManySiblingsAreRefusedAtPutsAndNeverAtMerges) {
   Put({.key = "k", .value = "1", .context = nothing});
   Put({.key = "k", .value = "2", .context = nothing});
   Call({PutCall{.key = "k", .value = "3", .context = nothing}});
-  EXPECT_EQ(Reply().status.code(), absl::StatusCode::kResourceExhausted);
+  const absl::Status refused = Reply().status;
+  EXPECT_EQ(refused.code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(FailureReasonOf(refused), FailureReason::kTooManySiblings);
   EXPECT_TRUE(out.commits.empty());
   Answer(kB, 5,
          peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("4", kB, 1)), .repair = true});

@@ -67,6 +67,34 @@ TEST(PageOf, ADamagedRowFailsThePageUnlessItMayBePassedOver) {
   }
 }
 
+TEST(PageOf, ASearchForAPrefixIsBoundedAndSaysHowFarItGot) {
+  MemoryEngine engine;
+  std::vector<EngineWrite> writes;
+  for (uint64_t token = 1; token <= 20; ++token)
+    writes.push_back({Table::kRows, MakeRowKey(1, token, token % 10 == 3 ? "cart" : "car"), Bytes("v")});
+  ASSERT_TRUE(engine.Apply(writes, Durability::kDisk, "").ok());
+  peer::FetchPage page = {.after = RowKeyFloor(1, 0),
+                          .end = RowKeyFloor(2, 0),
+                          .rows_max = 100,
+                          .bytes_max = 2000,
+                          .key_prefix = "cart"};
+
+  // The search may pass over eight small rows.
+  peer::FetchPageReply reply = PageOf(engine, page);
+  ASSERT_EQ(reply.rows.size(), 2u);
+  EXPECT_EQ(reply.rows[0].row_key, MakeRowKey(1, 3, "cart"));
+  EXPECT_EQ(*reply.rows[0].record, "v");
+  EXPECT_EQ(reply.rows[1].row_key, MakeRowKey(1, 10, "car"));
+  EXPECT_TRUE(IsEmptyRecord(reply.rows[1].record));
+  EXPECT_FALSE(reply.complete);
+
+  page.after = MakeRowKey(1, 11, "car");
+  reply = PageOf(engine, page);
+  ASSERT_EQ(reply.rows.size(), 1u);
+  EXPECT_EQ(reply.rows[0].row_key, MakeRowKey(1, 13, "cart"));
+  EXPECT_TRUE(reply.complete);
+}
+
 TEST(PageOf, NothingIsPassedOverOfWhatIsWhole) {
   MemoryEngine engine;
   EXPECT_EQ(ReadAll(engine, AllHints(7, true)), std::pair(std::set<std::string>(), false));

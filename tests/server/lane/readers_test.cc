@@ -89,9 +89,27 @@ TEST_F(ReadersTest, AllThreadsWaitForTheDiskAtOnce) {
 
 TEST_F(ReadersTest, AllPageThreadsWaitForTheDiskAtOnce) {
   Block(1);
-  for (OpId op = 1; op <= 2 * Readers::kPageThreads; ++op)
+  for (OpId op = 1; op <= 2 * PageReaders::kClientThreads; ++op)
     readers_.ReadPage({.op = op, .page = {RowKeyFloor(1, 0), RowKeyFloor(2, 0), 10, 1000}});
-  AwaitBlocked(Readers::kPageThreads);
+  AwaitBlocked(PageReaders::kClientThreads);
+}
+
+TEST_F(ReadersTest, BackgroundPagesLeaveTheFurtherThreadsToClients) {
+  Block(1);
+  for (OpId op = 1; op <= 100; ++op) {
+    readers_.ReadPage({.op = op,
+                       .use = PageRequest::Use::kExchange,
+                       .page = {RowKeyFloor(1, 0), RowKeyFloor(2, 0), 10, 1000}});
+  }
+  AwaitBlocked(PageReaders::kBackgroundThreads);
+  // A free thread prefers background work, so it reads this page only because it may take no more of that.
+  readers_.ReadPage({.op = 101, .page = {RowKeyFloor(2, 0), RowKeyFloor(3, 0), 10, 1000}});
+  std::vector<Input> inputs;
+  inbox_.Drain(absl::InfiniteDuration(), inputs);
+  ASSERT_EQ(inputs.size(), 1u);
+  EXPECT_EQ(std::get<PageRead>(inputs[0]).request.op, 101u);
+  const absl::MutexLock lock(&mutex_);
+  EXPECT_EQ(blocked_, PageReaders::kBackgroundThreads);
 }
 
 TEST_F(ReadersTest, APageDoesNotWaitForRows) {
