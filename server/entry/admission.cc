@@ -20,6 +20,9 @@ constexpr size_t kCopiesOfPage = 4;
 constexpr size_t kCallBytes = 1024;         // whatever it is
 constexpr size_t kSmallCost = 8 << 10;      // so small ones do not wait behind others
 constexpr size_t kGetBytesLeast = 1 << 10;  // however small the last ones were
+// The same for pages. With the default limit, one session can then keep all page threads busy, and a sudden
+// burst of full pages still fits into NodeLimits::answer_bytes.
+constexpr size_t kPageBytesLeast = 512 << 10;
 // A watcher's question waits in the lane nearly all the time, and the lane bounds its memory. A node with
 // nothing but questions counts as idle, so that they keep no call from its turn.
 constexpr size_t kQuestionCost = 1;
@@ -56,7 +59,7 @@ absl::Status Full() {
 
 size_t Admission::WaitingBytesOf(const Call& call) { return kCallBytes + PayloadOf(call); }
 
-size_t Admission::CostOf(const Call& call, size_t row_bytes) {
+size_t Admission::CostOf(const Call& call, size_t row_bytes, size_t page_bytes) {
   if (std::holds_alternative<ChangesCall>(call)) return kQuestionCost;
   const size_t payload = PayloadOf(call);
   const size_t row = std::max(row_bytes, kGetBytesLeast);
@@ -65,7 +68,8 @@ size_t Admission::CostOf(const Call& call, size_t row_bytes) {
   };
   const auto of_scan = [&](const ScanCall& scan) {
     const size_t rows = scan.limit == 0 ? ScanCall::kRowsMax : scan.limit;
-    return payload + kCopiesOfPage * std::min<size_t>(rows * row, peer::FetchPage::kBytesMax);
+    const size_t page = std::clamp<size_t>(page_bytes, kPageBytesLeast, peer::FetchPage::kBytesMax);
+    return payload + kCopiesOfPage * std::min(rows * row, page);
   };
   return kCallBytes +
          std::visit(Overloaded{[&](const PutCall& put) { return of_write(put); },

@@ -26,7 +26,7 @@
 
 namespace gyre {
 
-// The mean size of recent replies to gets. Thread-safe, but of two notes at a time one may be lost.
+// The mean size of recent replies of one kind. Thread-safe, but of two notes at a time one may be lost.
 class GetSize {
  public:
   // So many replies had so many bytes together.
@@ -80,9 +80,9 @@ class Admission {
       : limits_(limits), clock_(clock), inbox_(inbox), calls_(calls) {}
 
   // What `call` is charged until its reply is known.
-  size_t CostOf(const Call& call) const { return CostOf(call, get_size_.bytes()); }
-  // The same, if a row is expected to have so many bytes.
-  static size_t CostOf(const Call& call, size_t row_bytes);
+  size_t CostOf(const Call& call) const { return CostOf(call, get_size_.bytes(), page_size_.bytes()); }
+  // The same, if a row and a page are expected to have so many bytes.
+  static size_t CostOf(const Call& call, size_t row_bytes, size_t page_bytes = peer::FetchPage::kBytesMax);
   // The memory that `call` holds while it waits.
   static size_t WaitingBytesOf(const Call& call);
   // Hands ClientCalls to the lane, now or later; `costs` are theirs, by CostOf. Whoever is answered gives the
@@ -100,6 +100,8 @@ class Admission {
   void Left(Account& account, size_t reply_bytes);
   // So many replies to gets had so many bytes together: what the next gets are charged for.
   void NoteGets(size_t bytes, size_t replies) { get_size_.Note(bytes, replies); }
+  // The same for the pages of scans and ranges.
+  void NotePages(size_t bytes, size_t replies) { page_size_.Note(bytes, replies); }
   // False where so many replies wait for their clients to read them that no large one may be added.
   bool HasRoomForReply() const { return reply_bytes_.load(std::memory_order_relaxed) <= limits_.bytes; }
 
@@ -140,6 +142,7 @@ class Admission {
   std::atomic<size_t> used_ = 0;         // may be above the limit: what is there is counted
   std::atomic<size_t> reply_bytes_ = 0;  // of used_
   GetSize get_size_;
+  GetSize page_size_;
   std::atomic<bool> ended_ = false;
   std::atomic<size_t> waiting_ = 0;
   std::atomic<uint64_t> refused_ = 0;

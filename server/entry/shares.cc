@@ -189,6 +189,7 @@ void Shares::Answered(Admission::Account& account, const Answers& answers, size_
     if (!share.waiting.empty()) LetIn(share, clock_.Read().steady, admitted);
   }
   admission_.NoteGets(get_bytes, gets);
+  admission_.NotePages(answers.page_bytes_, answers.pages_);
   admission_.Answered(account, cost, reply_bytes);
   PassOn(std::move(admitted));
 }

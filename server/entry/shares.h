@@ -56,6 +56,11 @@ class Shares {
       last_.get_bytes += *get_bytes;
       ++last_.gets;
     }
+    // In addition to Add, for the reply to a successful scan or range.
+    void AddPage(size_t bytes) {
+      page_bytes_ += bytes;
+      ++pages_;
+    }
 
    private:
     friend class Shares;
@@ -65,6 +70,8 @@ class Shares {
     };
     Run last_;
     absl::InlinedVector<Run, 4> earlier_;
+    size_t page_bytes_ = 0;
+    size_t pages_ = 0;
   };
   // The sums over all clients of a keyspace.
   struct Load {

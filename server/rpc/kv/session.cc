@@ -96,9 +96,11 @@ void Session::Answered(std::vector<Outbox::Reply> replies) {
       std::optional<size_t> get_bytes;
       if (!gone_) {
         const bool is_get = std::holds_alternative<GetResult>(reply.result.result);
+        const bool is_page = std::holds_alternative<ScanResult>(reply.result.result);
         const size_t of_reply = AddReply(asked->second.id, std::move(reply.result));
         bytes += of_reply;
         if (is_get) get_bytes = of_reply;
+        if (is_page) answers.AddPage(of_reply);
       }
       answers.Add(asked->second.charge, get_bytes);
       asked_.erase(asked);

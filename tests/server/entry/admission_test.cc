@@ -172,5 +172,12 @@ TEST_F(AdmissionTest, GetsAreChargedForWhatTheLastOnesBrought) {
   EXPECT_EQ(admission_.CostOf(get), small);
 }
 
+TEST_F(AdmissionTest, RangesCostHalfAsMuchOnceTheirPagesAreKnownToBeSmall) {
+  const Call range = ScanCall{};
+  EXPECT_EQ(admission_.CostOf(range), (4u << 20) + 1024);
+  admission_.NotePages(4000, 1);
+  EXPECT_EQ(admission_.CostOf(range), (2u << 20) + 1024);
+}
+
 }  // namespace
 }  // namespace gyre
