@@ -55,6 +55,7 @@ gyre_folder(server    server                WITH settings datadir observe
                                                   prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(aws       client/aws            NEEDS gyre_format)
 gyre_folder(text      client/text           NEEDS gyre_input absl::strings Iconv::Iconv ZLIB::ZLIB)
+gyre_folder(notation  client/notation       NEEDS gyre_client gyre_input absl::strings nlohmann_json::nlohmann_json)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
 gyre_folder(dynamodb_description client/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
 gyre_folder(stores    client/backup         WITH store s3
@@ -63,7 +64,7 @@ gyre_folder(stores    client/backup         WITH store s3
 gyre_folder(backup    client/backup         WITH encryption format prune repository restore take
                                             NEEDS gyre_client gyre_stores gyre_format gyre_dynamodb_description absl::btree
                                                   PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
-gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
+gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_notation gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console gyre_numbers CLI11::CLI11 OpenSSL::SSL)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
   target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
@@ -82,8 +83,20 @@ gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli gyre_steady_waits ${G
 gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_formats_piece gyre_common_piece gyre_peer gyre_kv)
 gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
+if(GYRE_BUILD_DYNAMODB OR GYRE_BUILD_HTTP)
+  gyre_folder(gateway client/gateway NEEDS gyre_client Boost::headers absl::strings absl::synchronization absl::time OpenSSL::SSL
+                                           ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
+  gyre_build_fast(gyre_gateway)
+endif()
+
+if(GYRE_BUILD_HTTP)
+  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::flat_hash_map)
+  gyre_program(gyre-http   client/http/main.cc NEEDS gyre_http_gateway gyre_steady_waits ${GYRE_ALLOCATOR})
+  gyre_build_fast(gyre_http_gateway gyre-http)
+endif()
+
 if(GYRE_BUILD_DYNAMODB)
-  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression ../statement NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set)
+  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression ../statement NEEDS gyre_dynamodb_format gyre_gateway absl::flat_hash_set)
   gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs
                                                    NEEDS gyre_dynamodb_item gyre_dynamodb_description gyre_client absl::synchronization)
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
@@ -98,7 +111,7 @@ if(GYRE_BUILD_DYNAMODB)
 endif()
 
 gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_numbers gyre_text gyre_stores gyre_backup gyre_cli)
-gyre_build_fast(gyre_dynamodb_description)
+gyre_build_fast(gyre_dynamodb_description gyre_notation)
 gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 
 if(PROJECT_IS_TOP_LEVEL)

@@ -18,6 +18,7 @@ can_build() {
 configure() {
   local log=$root/build/configure.log options=()
   [[ $* != *dynamodb* ]] || options+=(-DGYRE_BUILD_DYNAMODB=ON)
+  [[ $* != *http* ]] || options+=(-DGYRE_BUILD_HTTP=ON)
   [[ $* != *tests* ]] || options+=(-DGYRE_BUILD_TESTS=ON)
   mkdir -p "$root/build"
   rm -f "$root/build/buildable-parts"
@@ -39,7 +40,7 @@ forget_configuration() { rm -f "$root/build/"{CMakeCache.txt,build.ninja,buildab
 install_by_apt() {
   local lists=("$root/deploy/packages")
   command -v apt-get >/dev/null || return 1
-  [[ $* != *dynamodb* ]] || lists+=("$root/deploy/dynamodb-packages")
+  [[ $* != *dynamodb* && $* != *http* ]] || lists+=("$root/deploy/dynamodb-packages")
   [[ $* != *tests* ]] || lists+=("$root/tests/basic-packages")
   "$root/deploy/install-packages" "${lists[@]}"
 }
@@ -74,7 +75,7 @@ enter_environment_of_build() {
   if [[ -d $prefix/conda-meta ]]; then enter_environment "$prefix"; fi
 }
 
-# Leaves build/ configured for PARTS, which are among server, dynamodb and tests. May change $PATH.
+# Leaves build/ configured for PARTS, which are among server, dynamodb, http and tests. May change $PATH.
 prepare_build() {
   local installer installers=(install_by_conda install_by_apt)
   enter_environment_of_build

@@ -187,6 +187,11 @@ Client::Client(std::shared_ptr<Connection> connection, const Options& options)
 
 milliseconds Client::ClockDrift() const { return handle_->connection->ClockDrift(); }
 
+uint64_t Client::ClusterTimeMs() const {
+  Connection& connection = *handle_->connection;
+  return std::max(connection.NodeTimeAt(connection.Now()), connection.Stamp());
+}
+
 std::string Client::Region() const { return handle_->connection->Region(); }
 
 void Client::Together(const std::function<void()>& start_calls) {

@@ -5,14 +5,13 @@
 #include <boost/asio/post.hpp>
 #include <cerrno>
 #include <fstream>
-#include <prometheus/text_serializer.h>
 #include <spdlog/spdlog.h>
 #include <system_error>
 #include <utility>
 
 #include "client/dynamodb/http/cors.h"
 #include "client/dynamodb/http/signature.h"
-#include "proto/support/queued_log.h"
+#include "client/gateway/metrics_page.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -30,13 +29,18 @@ std::string OperationOf(std::string_view target) {
 }
 
 HttpResponse ResponseOf(ApiReply reply) {
-  return {
-      .status = reply.http_status, .body = std::move(reply.body), .may_be_dropped = reply.changed_nothing};
+  return {.status = reply.http_status,
+          .body = std::move(reply.body),
+          .content_type = "application/x-amz-json-1.0",
+          .may_be_dropped = reply.changed_nothing};
 }
 
-HttpResponse PlainText(int status, std::string text) {
-  return {.status = status, .body = std::move(text), .content_type = "text/plain"};
+// The AWS SDK for Go warns of every response that lacks x-amz-crc32.
+std::string AwsHeaders(uint32_t checksum) {
+  return Join("x-amz-crc32: ", checksum, "\r\nx-amzn-RequestId: ", RandomWord(), "\r\n");
 }
+
+HttpResponse PlainText(int status, std::string text) { return {.status = status, .body = std::move(text)}; }
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
@@ -55,12 +59,10 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
 }  // namespace
 
 absl::StatusOr<Cluster> ClusterOf(const Flags& flags) {
-  const std::optional<TlsFiles> tls =
-      flags.cluster_tls.ca.empty() ? std::nullopt : std::optional(flags.cluster_tls);
-  absl::StatusOr<Client> client =
-      Client::Connect({.endpoints = flags.endpoints, .tls = tls, .region = flags.region});
+  const Options options = flags.client_options();
+  absl::StatusOr<Client> client = Client::Connect(options);
   if (!client.ok()) return client.status();
-  const auto admin = std::make_shared<AdminClient>(flags.endpoints, kAdminTimeout, tls);
+  const auto admin = std::make_shared<AdminClient>(flags.endpoints, kAdminTimeout, options.tls);
   return Cluster{
       .client = *std::move(client),
       .replicas = flags.replicas,
@@ -88,19 +90,20 @@ absl::Status Front::Start() {
   const Error no_room(Error::Kind::kThrottled,
                       "this gateway has no memory for more requests and replies (--memory-mib); nothing was "
                       "changed. Send fewer at a time");
-  absl::StatusOr<std::unique_ptr<HttpServer>> server = HttpServer::Bind(
-      {.host = flags_.host,
-       .port = flags_.port,
-       .threads =
-           flags_.threads != 0 ? flags_.threads : std::clamp(std::thread::hardware_concurrency() / 2, 1u, 4u),
-       .connections_max = flags_.connections,
-       .buffer_bytes_max = size_t{flags_.memory_mib} << 19,
-       .handle =
-           [this](HttpRequest request, std::function<void(HttpResponse)> respond) {
-             Handle(std::move(request), std::move(respond));
-           },
-       .around_handling = Client::Together,
-       .no_room = ResponseOf(ReplyOf(no_room))});
+  absl::StatusOr<std::unique_ptr<HttpServer>> server =
+      HttpServer::Bind({.name = "gyre-dynamodb",
+                        .host = flags_.host,
+                        .port = flags_.port,
+                        .threads = flags_.event_loops(),
+                        .connections_max = flags_.connections,
+                        .buffer_bytes_max = size_t{flags_.memory_mib} << 19,
+                        .handle =
+                            [this](HttpRequest request, std::function<void(HttpResponse)> respond) {
+                              Handle(std::move(request), std::move(respond));
+                            },
+                        .around_handling = Client::Together,
+                        .no_room = ResponseOf(ReplyOf(no_room)),
+                        .checksum_headers = AwsHeaders});
   if (!server.ok()) return server.status();
   server_ = *std::move(server);
   if (absl::Status status = ReadFiles(); !status.ok()) return status;
@@ -229,51 +232,37 @@ HttpResponse Front::Health(const HttpRequest& request) {
 }
 
 std::string Front::Metrics() const {
-  const HttpNumbers http = server_->numbers();
+  const gateway::HttpNumbers http = server_->numbers();
   const Counts& counts = *cluster_.counts;
-  std::vector<prometheus::MetricFamily> metrics = api_.Metrics();
-  const auto add = [&](std::string_view name, const char* help, uint64_t value) {
-    const auto type =
-        name.ends_with("_total") ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
-    const auto number = static_cast<double>(value);
-    metrics.push_back({Join("gyre_dynamodb_", name), help, type, {{.counter = {number}, .gauge = {number}}}});
-  };
-  add("connections", "Connections that are open.", http.connections);
-  add("buffer_bytes",
-      "Bytes of memory held by requests that are arriving or waiting, and by replies that are being sent.",
-      http.buffer_bytes);
-  add("http_refusals_total",
-      "Connections refused at the --connections limit, failed TLS handshakes, and requests refused as "
-      "malformed, as too large or for lack of memory.",
-      http.refused);
-  add("http_timeouts_total", "Connections that were closed because their client was too slow.",
-      http.timed_out);
-  add("write_conflicts_total", "Writes that were retried because another writer had changed the item.",
-      counts.write_conflicts);
-  add("transaction_attempts_total", "Transaction attempts, including retries after conflicts.",
-      counts.transaction_attempts);
-  add("transactions_recovered_total",
+  gateway::MetricsPage metrics("gyre_dynamodb_", api_.Metrics());
+  metrics.AddServer(http);
+  metrics.Add("write_conflicts_total",
+              "Writes that were retried because another writer had changed the item.",
+              counts.write_conflicts);
+  metrics.Add("transaction_attempts_total", "Transaction attempts, including retries after conflicts.",
+              counts.transaction_attempts);
+  metrics.Add(
+      "transactions_recovered_total",
       "Transactions that this gateway finished or aborted, because the gateway that began them seemed dead.",
       counts.transactions_recovered);
-  add("stream_records_total", "Records that this gateway has added to streams.", counts.stream_records);
-  add("stream_slots_voided_total",
-      "Unfinished writes that a stream reader has cancelled, so that it could read past them.",
-      counts.stream_slots_voided);
-  add("tables_pending",
-      "Tables that wait for keyspaces, for an index backfill, or for a change of expiry or stream.",
-      tables_pending_);
-  add("healthy", "1 while the gateway can read its catalog of tables from the cluster.",
-      catalog_is_open_ ? 1 : 0);
-  add("files_refused",
-      "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
-      files_refused_ ? 1 : 0);
-  add("certificate_expiry_seconds",
-      "When the HTTPS certificate in use expires, in seconds since 1970; 0 without HTTPS.",
-      http.certificate_expiry);
-  add("log_lines_dropped_total", "Lines of the log that were dropped, because stderr did not take them.",
-      QueuedLog::Get()->dropped());
-  add("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_);
-  return prometheus::TextSerializer().Serialize(metrics);
+  metrics.Add("stream_records_total", "Records that this gateway has added to streams.",
+              counts.stream_records);
+  metrics.Add("stream_slots_voided_total",
+              "Unfinished writes that a stream reader has cancelled, so that it could read past them.",
+              counts.stream_slots_voided);
+  metrics.Add("tables_pending",
+              "Tables that wait for keyspaces, for an index backfill, or for a change of expiry or stream.",
+              tables_pending_);
+  metrics.Add("healthy", "1 while the gateway can read its catalog of tables from the cluster.",
+              catalog_is_open_ ? 1 : 0);
+  metrics.Add("files_refused",
+              "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
+              files_refused_ ? 1 : 0);
+  metrics.Add("certificate_expiry_seconds",
+              "When the HTTPS certificate in use expires, in seconds since 1970; 0 without HTTPS.",
+              http.certificate_expiry);
+  metrics.Add("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_);
+  return metrics.Text();
 }
 
 }  // namespace gyre::dynamodb

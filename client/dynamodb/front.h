@@ -11,10 +11,14 @@
 #include "client/dynamodb/api/api.h"
 #include "client/dynamodb/flags.h"
 #include "client/dynamodb/http/access_keys.h"
-#include "client/dynamodb/http/server.h"
 #include "client/dynamodb/jobs/jobs.h"
+#include "client/gateway/server.h"
 
 namespace gyre::dynamodb {
+
+using gateway::HttpRequest;
+using gateway::HttpResponse;
+using gateway::HttpServer;
 
 // Nodes are connected to when they are first needed. `after` is left unset.
 absl::StatusOr<Cluster> ClusterOf(const Flags& flags);

@@ -1,11 +1,8 @@
 // gyre-dynamodb: reads its flags, and serves until it is told to stop, or does one job and exits.
-#include <absl/synchronization/mutex.h>
 #include <boost/asio/steady_timer.hpp>
 #include <cstdio>
 #include <poll.h>
-#include <signal.h>
 #include <spdlog/spdlog.h>
-#include <sys/resource.h>
 #include <thread>
 
 #include "client/dynamodb/front.h"
@@ -14,9 +11,8 @@
 #include "client/dynamodb/transfer/import.h"
 #include "client/dynamodb/transfer/report.h"
 #include "client/dynamodb/transfer_flags.h"
+#include "client/gateway/process.h"
 #include "gyre/version.h"
-#include "proto/support/queued_log.h"
-#include "proto/support/service_manager.h"
 #include "proto/support/standard_files.h"
 
 // jemalloc reads this. By default it keeps the address space that large requests once took, in several arenas
@@ -27,16 +23,8 @@ const char* malloc_conf = "retain:false,narenas:2,dirty_decay_ms:1000";
 namespace gyre::dynamodb {
 namespace {
 
-// Without destructors, because calls to the cluster may still be under way.
-[[noreturn]] void Exit(int code, std::string_view why = {}) {
-  QueuedLog::Get()->LastWords(why.empty() ? "" : Join("gyre-dynamodb: ", why, "\n"));
-  std::fflush(nullptr);
-  std::_Exit(code);
-}
-
-void ExitUnlessOk(int code, const absl::Status& status) {
-  if (!status.ok()) Exit(code, std::string(status.message()));
-}
+using gateway::Exit;
+using gateway::ExitUnlessOk;
 
 // For a job without the HTTP server, which would otherwise run the timers.
 Cluster ClusterWithTimers(const Flags& flags) {
@@ -99,44 +87,22 @@ Cluster ClusterWithTimers(const Flags& flags) {
   Exit(1, problems + "Check --endpoints and gyre cluster status, and run this again");
 }
 
-void RaiseFileLimit(const Flags& flags) {
-  constexpr rlim_t kOtherFiles = 100;
-  rlimit files{};
-  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
-  if (std::exchange(files.rlim_cur, files.rlim_max) < files.rlim_max) setrlimit(RLIMIT_NOFILE, &files);
-  if (files.rlim_max < flags.connections + kOtherFiles)
-    spdlog::warn(
-        "the limit of open files is {}, which is too low for {} connections; raise it (ulimit -n), or lower "
-        "--connections",
-        files.rlim_max, flags.connections);
-}
-
 [[noreturn]] void Serve(const Flags& flags) {
-  // Blocked before any thread starts, so that only the loop below sees them.
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int each : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, each);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  RaiseFileLimit(flags);
-
+  gateway::PrepareToServe(flags);
   absl::StatusOr<Cluster> cluster = ClusterOf(flags);
   ExitUnlessOk(2, cluster.status());
   Front& front = *new Front(flags, *std::move(cluster));
   ExitUnlessOk(1, front.Start());
-  gyre::NotifyServiceManager("READY=1");
   std::thread([&front] {
     for (;;) poll(nullptr, 0, front.Tend() ? 0 : 1000);
   }).detach();
 
-  const timespec look_every = {.tv_sec = 1, .tv_nsec = 0};
   absl::Status files;
-  for (int caught = 0; caught != SIGTERM && caught != SIGINT;
-       caught = sigtimedwait(&signals, nullptr, &look_every)) {
+  gateway::AwaitStop([&] {
     front.Tick();
     if (const absl::Status before = std::exchange(files, front.ReadFiles()); !files.ok() && files != before)
       spdlog::warn("{}; what was read before stays in use", std::string(files.message()));
-  }
-  spdlog::info("stopping");
+  });
   front.Stop();
   Exit(0);
 }
@@ -146,8 +112,7 @@ void RaiseFileLimit(const Flags& flags) {
 
 int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one would be our bug
   using namespace gyre::dynamodb;
-  signal(SIGPIPE, SIG_IGN);
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  gyre::gateway::BeginProcess("gyre-dynamodb");
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   if (NamesTransfer(arguments)) Transfer(arguments);
   const absl::StatusOr<Flags> flags = ParseFlags(arguments);
@@ -156,8 +121,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one wou
     std::fputs((flags->help ? Usage() : Join("gyre-dynamodb ", gyre::kVersion, "\n")).c_str(), stdout);
     return 0;
   }
-  spdlog::set_default_logger(std::make_shared<spdlog::logger>("gyre-dynamodb", gyre::QueuedLog::Get()));
-  spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
+  gyre::gateway::BeginLog();
   if (!flags->mend_indexes) Serve(*flags);
   MendIndexes(*flags);
 }

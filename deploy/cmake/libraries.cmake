@@ -63,14 +63,18 @@ if(PROJECT_IS_TOP_LEVEL AND jemalloc_LINK_LIBRARIES MATCHES "^[^ :;]*\\.so$")  #
   list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${jemalloc_LINK_LIBRARIES} MALLOC_CONF=thp:always)
 endif()
 
-# The DynamoDB front is built where its library is installed (deploy/dynamodb-packages). The Beast of Boost 1.74 can overlook its limit on a body.
+# The gateways are built where their library is installed (deploy/dynamodb-packages). The Beast of Boost 1.74 can overlook its limit on a body.
 find_package(Boost 1.81 CONFIG QUIET)
 cmake_dependent_option(GYRE_BUILD_DYNAMODB "Build gyre-dynamodb" ON Boost_FOUND OFF)
+cmake_dependent_option(GYRE_BUILD_HTTP "Build gyre-http" ON Boost_FOUND OFF)
 
 # The parts whose libraries are all there. deploy/build.sh reads the file, and installs what another part needs.
 set(gyre_buildable server)
 if(GYRE_BUILD_DYNAMODB)
   list(APPEND gyre_buildable dynamodb)
+endif()
+if(GYRE_BUILD_HTTP)
+  list(APPEND gyre_buildable http)
 endif()
 if(GYRE_BUILD_TESTS)
   function(gyre_check_python fits python)

@@ -62,6 +62,14 @@ install(DIRECTORY ${gyre_headers}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPO
 # For clients in other languages.
 set(gyre_share ${CMAKE_INSTALL_DATADIR}/gyre)
 install(FILES proto/kv.proto proto/admin.proto DESTINATION ${gyre_share}/proto COMPONENT dev)
+# Protobuf registers files by path, and applications have a proto/admin.proto of their own.
+foreach(stem kv admin)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/${stem}.proto)
+  file(READ ${PROJECT_SOURCE_DIR}/proto/${stem}.proto text)
+  string(REPLACE "import \"proto/" "import \"gyre/v1/" text "${text}")
+  file(WRITE ${PROJECT_BINARY_DIR}/made/gyre/v1/${stem}.proto "${text}")
+  install(FILES ${PROJECT_BINARY_DIR}/made/gyre/v1/${stem}.proto DESTINATION ${gyre_share}/gyre/v1 COMPONENT dev)
+endforeach()
 install(FILES ring/vectors.json DESTINATION ${gyre_share} COMPONENT dev)
 install(DIRECTORY client/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libgyre-dev COMPONENT dev)
 install(FILES tests/interop/client.py tests/interop/client.js tests/interop/package.json

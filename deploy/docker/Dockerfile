@@ -1,4 +1,4 @@
-# An image with gyred, gyre and gyre-dynamodb. Build it from the root of the tree: docker build -f deploy/docker/Dockerfile -t gyre .
+# An image with gyred, gyre and both gateways. Build it from the root of the tree: docker build -f deploy/docker/Dockerfile -t gyre .
 FROM debian:12 AS build
 WORKDIR /src
 COPY deploy/install-packages deploy/packages deploy/dynamodb-packages deploy/
@@ -10,7 +10,8 @@ RUN cmake --preset release -DGYRE_BUILD_TESTS=OFF -DGYRE_COLD_OPTIMISATION=-O2 \
     && ninja -C build -j "$(root=. bash -c '. deploy/build.sh && build_jobs')" gyre_installable \
     && cmake --install build --prefix /usr/local --strip \
     --component server && cmake --install build --prefix /usr/local --strip --component cli \
-    && cmake --install build --prefix /usr/local --strip --component dynamodb
+    && cmake --install build --prefix /usr/local --strip --component dynamodb \
+    && cmake --install build --prefix /usr/local --strip --component http
 # What the programs are linked to, by the package that brings it. dpkg knows some libraries of /usr/lib under /lib.
 RUN ldd /usr/local/bin/gyre* | awk '$2 == "=>" { print $3 }' | sort -u | xargs realpath --canonicalize-existing \
     | sed 's|^/usr|*|' | xargs dpkg-query --search >/owners && cut -d: -f1 /owners | sort -u >/runtime-packages
@@ -20,9 +21,9 @@ FROM debian:12-slim
 RUN --mount=from=build,source=/runtime-packages,target=/runtime-packages \
     apt-get update && xargs apt-get install --yes --no-install-recommends ca-certificates curl jq openssl </runtime-packages \
     && rm -rf /var/lib/apt/lists/*
-COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/
+COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/gyre-http /usr/local/bin/
 COPY deploy/certs /usr/local/bin/gyre-certs
-RUN gyred --version && gyre version && gyre-dynamodb --version
+RUN gyred --version && gyre version && gyre-dynamodb --version && gyre-http --version
 RUN install --directory --owner=65532 --group=65532 --mode=0750 /var/lib/gyre
 # By number, so that Kubernetes can see that it is not root.
 USER 65532:65532

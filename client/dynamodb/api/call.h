@@ -9,7 +9,7 @@
 
 #include "client/dynamodb/api/grants.h"
 #include "client/dynamodb/item/fields.h"
-#include "client/dynamodb/item/reply_text.h"
+#include "client/dynamodb/item/reply_items.h"
 #include "client/dynamodb/protocol/admission.h"
 #include "client/dynamodb/rows/item_writer.h"
 #include "client/dynamodb/table/catalog.h"

@@ -135,7 +135,7 @@ std::vector<JsonPart> ReadTransactItems(TransactCall& transact, Fields& request)
 void KeepResult(TransactItem& item, const ParsedAction& parsed, const Item& found) {
   const std::optional<Item> projected = parsed.show ? parsed.show(found) : std::nullopt;
   if (const Item* const shown = parsed.show ? OrNull(projected) : &found)
-    item.result.emplace().AppendItem(*shown);
+    AppendItem(*shown, item.result.emplace());
 }
 
 void DiscardResults(TransactCall& transact) {

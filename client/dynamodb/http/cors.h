@@ -4,9 +4,11 @@
 #include <span>
 #include <string>
 
-#include "client/dynamodb/http/message.h"
+#include "client/gateway/message.h"
 
 namespace gyre::dynamodb {
+
+using gateway::HttpRequest;
 
 // Whether it is "*", or SCHEME://HOST[:PORT] as browsers send it.
 bool IsOrigin(std::string_view text);

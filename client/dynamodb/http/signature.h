@@ -5,9 +5,11 @@
 #include <memory>
 
 #include "client/dynamodb/http/access_keys.h"
-#include "client/dynamodb/http/message.h"
+#include "client/gateway/message.h"
 
 namespace gyre::dynamodb {
+
+using gateway::HttpRequest;
 
 // Returns what the signer may do, or throws Error. Any region will do. The signature must be from within 15
 // minutes of `now_s`, in seconds since 1970. Threads: any.

@@ -250,6 +250,10 @@ class GYRE_EXPORT Client {
   /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has
   /// answered.
   std::chrono::milliseconds ClockDrift() const;
+  /// An estimate of the cluster's time, in milliseconds since 1970, from which to count `not_after_ms`
+  /// without a read. It is this machine's time of day until a node has answered. It may be off by ClockDrift,
+  /// and by more after a step of some clock, until a linearizable write has corrected it.
+  uint64_t ClusterTimeMs() const;
   /// The region that gets this client's calls. Unless Options::region names it, it is empty until a node has
   /// answered, and in a cluster that has named none. A put that another client repeats with the same write id
   /// must go to the same region.

@@ -1,23 +1,30 @@
 // What a connection sends of large replies, also when the memory for them is short.
+#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
 #include <gtest/gtest.h>
 #include <zlib.h>
 
-#include "client/dynamodb/http/connection.h"
+#include "client/dynamodb/item/reply_items.h"
+#include "client/gateway/connection.h"
 
 namespace gyre::dynamodb {
 namespace {
 
+using gateway::HttpResponse;
+
 // The body that a client gets, if all connections together may hold 16,000 bytes.
 std::string BodySentFor(const HttpResponse& response, size_t held_by_others) {
   namespace asio = boost::asio;
-  HttpOptions options;
+  gateway::HttpOptions options;
+  options.checksum_headers = [](uint32_t checksum) {
+    return "x-amz-crc32: " + std::to_string(checksum) + "\r\n";
+  };
   options.buffer_bytes_max = 16'000;
-  options.handle = [&](const HttpRequest&, const auto& respond) { respond(response); };
+  options.handle = [&](const gateway::HttpRequest&, const auto& respond) { respond(response); };
   options.no_room.body = "no room";
-  HttpShared shared = {.options = options, .connections = 1, .buffer_bytes = held_by_others};
-  HttpLoop loop;
+  gateway::HttpShared shared = {.options = options, .connections = 1, .buffer_bytes = held_by_others};
+  gateway::HttpLoop loop;
   asio::ip::tcp::acceptor acceptor(loop.io, {asio::ip::address_v4::loopback(), 0});
   asio::ip::tcp::socket client(loop.io);
   client.connect(acceptor.local_endpoint());
@@ -26,7 +33,7 @@ std::string BodySentFor(const HttpResponse& response, size_t held_by_others) {
   std::string received;
   asio::async_read(client, asio::dynamic_buffer(received), [](const boost::system::error_code&, size_t) {});
 
-  std::make_shared<HttpConnection>(shared, loop, acceptor.accept(), nullptr)->Start();
+  std::make_shared<gateway::HttpConnection>(shared, loop, acceptor.accept(), nullptr)->Start();
   while (loop.io.run_one_for(std::chrono::minutes(1)) > 0) {
     for (const auto& connection : std::exchange(loop.arrived, {})) connection->HandOver();
   }
@@ -44,7 +51,7 @@ TEST(DynamoDbConnection, TheChecksumCoversAllLargeItems) {
     const std::string text(40'000, letter);
     Item item;
     item.Set("v", {.type = Type::kString, .bytes = text});
-    response.body.AppendItem(item);
+    AppendItem(item, response.body);
     response.body.AppendText(",");
     expected.append(R"({"v":{"S":")").append(text).append(R"("}},)");
   }

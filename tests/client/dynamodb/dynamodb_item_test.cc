@@ -5,7 +5,7 @@
 #include "client/dynamodb/item/item_codec.h"
 #include "client/dynamodb/item/keys.h"
 #include "client/dynamodb/item/number.h"
-#include "client/dynamodb/item/reply_text.h"
+#include "client/dynamodb/item/reply_items.h"
 #include "tests/client/dynamodb/helpers.h"
 
 namespace gyre::dynamodb {
@@ -219,11 +219,11 @@ TEST(DynamoDbReplyText, HoldsTheJsonOfOneLargeItemAndGivesThatOfAll) {
   std::string json;
   AppendItemJson(large, json);
   ReplyText rest(",");
-  rest.AppendItem(large);
-  rest.AppendItem(Item());
-  rest.AppendItem(large);
+  AppendItem(large, rest);
+  AppendItem(Item(), rest);
+  AppendItem(large, rest);
   ReplyText reply;
-  reply.AppendItem(large);
+  AppendItem(large, reply);
   reply.Append(std::move(rest));
   reply.AppendText("]");
 

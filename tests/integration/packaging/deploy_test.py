@@ -11,6 +11,8 @@ import unittest
 
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, free_ports, run, wait_until
+from http_gateway import Gateway
+from secured import SecuredCluster
 from fronts import Front, Unsigned
 from losing import wait_status
 from regional import RegionalCluster
@@ -45,7 +47,7 @@ class Units(unittest.TestCase):
         need("systemd-analyze")
         if "--offline" not in output("systemd-analyze", "--help"):
             raise unittest.SkipTest("skipped: this systemd-analyze cannot judge a unit that is not installed")
-        for unit in ("gyred.service", "gyred@.service", "gyre-dynamodb.service", "gyre-backup.service"):
+        for unit in ("gyred.service", "gyred@.service", "gyre-dynamodb.service", "gyre-http.service", "gyre-backup.service"):
             said = output("systemd-analyze", "security", "--offline=true", os.path.join(DEPLOY, "systemd", unit))
             exposure = float(re.search(r"Overall exposure level for \S+: ([0-9.]+)", said).group(1))
             self.assertLess(exposure, EXPOSURE_MAX, said)
@@ -110,8 +112,8 @@ class DebianPackages(unittest.TestCase):
         cls.packages = {name.split("_")[0]: os.path.join(cls.directory, name)
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
-    def test_there_are_four(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-server", "libgyre-dev", "libgyre0.7"])
+    def test_there_are_six(self):
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-http", "gyre-server", "libgyre-dev", "libgyre0.7"])
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
@@ -139,8 +141,18 @@ class DebianPackages(unittest.TestCase):
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
                      "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.7", "lib/pkgconfig/gyre.pc",
                      "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/proto/kv.proto",
-                     "share/doc/gyre-cli/docs/operations.md"):
+                     "share/gyre/gyre/v1/admin.proto", "share/gyre/openapi.yaml", "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)
+
+    def test_the_http_gateway_runs_from_its_package_against_a_cluster_with_tls(self):
+        root = os.path.join(self.directory, "http")
+        output("dpkg", "-x", self.packages["gyre-http"], root)
+        with SecuredCluster(permissions=["shop default read+write"]) as cluster:
+            flags = cluster.authority.flags(cluster.authority.user("client", "shop"))
+            with Gateway(cluster, *flags, through=["env", "--chdir", root], program="usr/bin/gyre-http") as gateway:
+                self.assertEqual(gateway.ask("PUT", "default/cart", b"milk").status, 200)
+                self.assertEqual(gateway.ask("GET", "default/cart").body, b"milk")
+                self.assertEqual(gateway.ask("GET", "default").status, 403)
 
     def test_manual_pages_are_clean(self):
         need("man")
@@ -148,7 +160,7 @@ class DebianPackages(unittest.TestCase):
         for package in self.packages.values():
             output("dpkg", "-x", package, root)
         for page, words in (("man1/gyre.1.gz", "can-restart"), ("man8/gyred.8.gz", "cluster.bootstrap_expect"),
-                            ("man8/gyred.8.gz", "FILES"), ("man8/gyre-dynamodb.8.gz", "several")):
+                            ("man8/gyred.8.gz", "FILES"), ("man8/gyre-dynamodb.8.gz", "several"), ("man8/gyre-http.8.gz", "unix:PATH")):
             result = run(["man", "--warnings", "--local-file", os.path.join(root, "usr/share/man", page)],
                          environment={**ENVIRONMENT, "MANWIDTH": "120", "LC_ALL": "C.UTF-8", "MANROFFOPT": ""})
             self.assertEqual((result.code, result.stderr), (0, ""), page)

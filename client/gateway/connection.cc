@@ -1,7 +1,8 @@
 // Reads requests and writes responses, within their limits of size and time.
-#include "client/dynamodb/http/connection.h"
+#include "client/gateway/connection.h"
 
 #include <absl/time/time.h>
+#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/http/status.hpp>
 #include <cstring>
@@ -9,10 +10,9 @@
 #include <utility>
 #include <zlib.h>
 
-#include "client/dynamodb/item/error.h"
-#include "client/dynamodb/table/table.h"
+#include "client/gateway/strings.h"
 
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 namespace {
 
 namespace asio = boost::asio;
@@ -28,10 +28,6 @@ constexpr size_t kInputBytes = 2 << 10;
 constexpr size_t kInputBytesMax = 32 << 10;  // more than a header may have
 constexpr size_t kSmallBytes = 8 << 10;      // passes even if large requests have taken all memory
 
-HttpResponse Malformed(int status, std::string_view why) {
-  return {.status = status, .body = Join(why, "\n"), .content_type = "text/plain"};
-}
-
 const std::string& DateOfNow() {
   thread_local time_t made_at = 0;
   thread_local std::string date;
@@ -44,19 +40,22 @@ uint32_t ExtendCrc32(uint32_t crc, std::string_view text) {
   return static_cast<uint32_t>(crc32_z(crc, reinterpret_cast<const Bytef*>(text.data()), text.size()));
 }
 
-// The AWS SDK for Go warns of every response that lacks x-amz-crc32.
-std::string HeadOf(const HttpResponse& response, uint32_t checksum, bool keeps_alive) {
+std::string HeadOf(const HttpOptions& options, const HttpResponse& response, uint32_t checksum,
+                   bool keeps_alive) {
   const auto reason = http::obsolete_reason(http::int_to_status(static_cast<unsigned>(response.status)));
-  return Join("HTTP/1.1 ", response.status, " ", std::string_view(reason.data(), reason.size()),
-              "\r\nServer: gyre-dynamodb\r\nDate: ", DateOfNow(), "\r\nContent-Type: ", response.content_type,
-              "\r\nContent-Length: ", response.body.size(), "\r\nx-amz-crc32: ", checksum,
-              "\r\nx-amzn-RequestId: ", RandomWord(),
-              "\r\nConnection: ", keeps_alive ? "keep-alive" : "close", "\r\n", response.headers, "\r\n");
+  std::string head = Join("HTTP/1.1 ", response.status, " ", std::string_view(reason.data(), reason.size()),
+                          "\r\nServer: ", options.name, "\r\nDate: ", DateOfNow(),
+                          "\r\nContent-Type: ", response.content_type,
+                          "\r\nConnection: ", keeps_alive ? "keep-alive" : "close", "\r\n");
+  // In a 304, the length would be that of the body which the client already has.
+  if (response.status != 304) head += Join("Content-Length: ", response.body.size(), "\r\n");
+  if (options.checksum_headers) head += options.checksum_headers(checksum);
+  return head.append(response.headers).append("\r\n");
 }
 
 }  // namespace
 
-HttpConnection::HttpConnection(HttpShared& shared, HttpLoop& loop, asio::ip::tcp::socket socket,
+HttpConnection::HttpConnection(HttpShared& shared, HttpLoop& loop, HttpSocket socket,
                                std::shared_ptr<asio::ssl::context> tls)
     : shared_(shared),
       loop_(loop),
@@ -78,7 +77,7 @@ void HttpConnection::Start() {
   Enter(Stage::kIdle, kIdleTime);
   if (tls_context_ == nullptr) return Read();
   Enter(Stage::kArriving, kTransferTime);
-  tls_ = std::make_unique<asio::ssl::stream<asio::ip::tcp::socket&>>(socket_, *tls_context_);
+  tls_ = std::make_unique<asio::ssl::stream<HttpSocket&>>(socket_, *tls_context_);
   tls_->async_handshake(asio::ssl::stream_base::server, [self = shared_from_this()](const error_code& error) {
     self->Enter(Stage::kIdle, kIdleTime);
     if (!error) return self->Read();
@@ -141,11 +140,11 @@ void HttpConnection::Parse() {
   deadline_ = std::min(
       deadline_, std::chrono::steady_clock::now() + kTransferTime);  // a fast beginning buys no long pause
 
-  if (error == http::error::body_limit) return Refuse(Malformed(413, "the request has over 16 MB"));
+  if (error == http::error::body_limit) return RefuseMalformed(413, "the request has over 16 MB");
   if (error == http::error::header_limit || filled_ == kInputBytesMax)
-    return Refuse(Malformed(400, "the header has over 16 KB or over 100 lines"));
+    return RefuseMalformed(400, "the header has over 16 KB or over 100 lines");
   if (error && error != http::error::need_more)
-    return Refuse(Malformed(400, "this is not an HTTP/1.1 request: " + error.message()));
+    return RefuseMalformed(400, "this is not an HTTP/1.1 request: " + error.message());
   if (!Hold(parser_->request.body.capacity() + input_.size())) return Refuse(shared_.options.no_room);
   if (parser_->is_done()) {
     stage_ = Stage::kWorking;
@@ -161,6 +160,11 @@ void HttpConnection::Parse() {
   Read();
 }
 
+void HttpConnection::RefuseMalformed(int status, const std::string& why) {
+  const auto& refusal = shared_.options.refusal;
+  Refuse(refusal ? refusal(status, why) : HttpResponse{.status = status, .body = why + "\n"});
+}
+
 // The rest of the request is unread, so the connection cannot be used again.
 void HttpConnection::Refuse(HttpResponse response) {
   ++shared_.refused;
@@ -172,6 +176,7 @@ void HttpConnection::Refuse(HttpResponse response) {
 void HttpConnection::HandOver() {
   keeps_alive_ = parser_->keep_alive();
   HttpRequest request = std::move(parser_->request);
+  request.socket = socket_.native_handle();
   is_head_ = request.method == "HEAD";
   parser_.reset();
   // The connection is moved along, because it must be destroyed on the thread of its loop.
@@ -188,10 +193,11 @@ void HttpConnection::HandOver() {
 void HttpConnection::Respond(HttpResponse response) {
   if (!Hold(response.body.held_bytes()) && response.may_be_dropped) {
     ++shared_.refused;
-    response.headers = std::exchange(response, shared_.options.no_room).headers;
+    const HttpResponse dropped = std::exchange(response, shared_.options.no_room);
+    if (response.headers.empty()) response.headers = dropped.headers;  // A browser needs those of CORS.
     Hold(0);
   }
-  const uint32_t checksum = ExtendCrc32(0, response.body.start());
+  const uint32_t checksum = shared_.options.checksum_headers ? ExtendCrc32(0, response.body.start()) : 0;
   ChecksumAndSend(std::move(response), 0, checksum);
 }
 
@@ -206,7 +212,7 @@ void HttpConnection::ChecksumAndSend(HttpResponse response, size_t next_item, ui
         });
   }
   keeps_alive_ = keeps_alive_ && !shared_.stopping;
-  output_ = HeadOf(response, checksum, keeps_alive_);
+  output_ = HeadOf(shared_.options, response, checksum, keeps_alive_);
   if (!is_head_) next_output_ = std::move(response.body);
   output_ += next_output_.TakePiece();
   Enter(Stage::kLeaving, kTransferTime);
@@ -244,4 +250,4 @@ void HttpConnection::Written() {
   Read();
 }
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

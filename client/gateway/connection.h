@@ -2,8 +2,8 @@
 #pragma once
 
 #include <atomic>
+#include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <chrono>
 #include <memory>
@@ -11,12 +11,14 @@
 #include <unordered_set>
 #include <vector>
 
-#include "client/dynamodb/http/request_parser.h"
-#include "client/dynamodb/http/server.h"
+#include "client/gateway/request_parser.h"
+#include "client/gateway/server.h"
 
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 
 class HttpConnection;
+
+using HttpSocket = boost::asio::generic::stream_protocol::socket;  // TCP, or a Unix socket
 
 // What all loops of a server share.
 struct HttpShared {
@@ -40,7 +42,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
  public:
   // `tls` is nullptr for plain HTTP. REQUIRES: it is counted in `shared.connections`, and `socket` belongs to
   // `loop`.
-  HttpConnection(HttpShared& shared, HttpLoop& loop, boost::asio::ip::tcp::socket socket,
+  HttpConnection(HttpShared& shared, HttpLoop& loop, HttpSocket socket,
                  std::shared_ptr<boost::asio::ssl::context> tls);
   ~HttpConnection();
 
@@ -56,6 +58,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void Enter(Stage stage, std::chrono::seconds patience);
   void Read();
   void Parse();
+  void RefuseMalformed(int status, const std::string& why);
   void Refuse(HttpResponse response);
   void Respond(HttpResponse response);
   // `checksum` covers the body before its large item `next_item`.
@@ -67,9 +70,9 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
 
   HttpShared& shared_;
   HttpLoop& loop_;
-  boost::asio::ip::tcp::socket socket_;
+  HttpSocket socket_;
   const std::shared_ptr<boost::asio::ssl::context> tls_context_;
-  std::unique_ptr<boost::asio::ssl::stream<boost::asio::ip::tcp::socket&>> tls_;
+  std::unique_ptr<boost::asio::ssl::stream<HttpSocket&>> tls_;
 
   Stage stage_ = Stage::kIdle;
   std::chrono::steady_clock::time_point deadline_;
@@ -84,4 +87,4 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   size_t held_ = 0;
 };
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

@@ -5,9 +5,9 @@
 #include <boost/beast/http/basic_parser.hpp>
 #include <string>
 
-#include "client/dynamodb/http/message.h"
+#include "client/gateway/message.h"
 
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 
 class RequestParser final : public boost::beast::http::basic_parser<true> {
  public:
@@ -51,4 +51,4 @@ class RequestParser final : public boost::beast::http::basic_parser<true> {
   void on_finish_impl(Code&) override {}
 };
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

@@ -1,18 +1,10 @@
 // Collects a reply's text, and turns its large items into JSON when they are asked for.
-#include "client/dynamodb/item/reply_text.h"
+#include "client/gateway/reply_text.h"
 
 #include <algorithm>
 #include <iterator>
 
-#include "client/dynamodb/item/item_codec.h"
-#include "client/dynamodb/item/value_json.h"
-
-namespace gyre::dynamodb {
-namespace {
-
-constexpr size_t kInlineJsonBytesMax = 32 << 10;
-
-}  // namespace
+namespace gyre::gateway {
 
 void ReplyText::Append(ReplyText more) {
   AppendText(more.start_);
@@ -23,11 +15,8 @@ void ReplyText::AppendText(std::string_view text) {
   (items_.empty() ? start_ : items_.back().text_after) += text;
 }
 
-void ReplyText::AppendItem(const Item& item) {
-  std::string text;
-  AppendItemJson(item, text);
-  if (text.size() <= kInlineJsonBytesMax) return AppendText(text);
-  items_.push_back({EncodeItem(item, {}), text.size()});
+void ReplyText::AppendEncoded(std::string encoded, size_t json_bytes, Expand expand) {
+  items_.push_back({std::move(encoded), json_bytes, expand});
   items_.back().encoded.shrink_to_fit();
 }
 
@@ -51,7 +40,7 @@ std::string ReplyText::PieceOfItem(size_t index) const {
   const LargeItem& item = *std::next(items_.begin(), static_cast<ptrdiff_t>(index));
   std::string piece;
   piece.reserve(item.json_bytes + item.text_after.size());
-  AppendItemJson(DecodeItem(item.encoded).item, piece);
+  item.expand(item.encoded, piece);
   piece += item.text_after;
   return piece;
 }
@@ -63,4 +52,4 @@ std::string ReplyText::TakePiece() {
   return piece;
 }
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

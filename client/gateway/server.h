@@ -13,13 +13,15 @@
 #include <memory>
 #include <string>
 
-#include "client/dynamodb/http/message.h"
+#include "client/gateway/message.h"
 
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 
 struct HttpOptions {
-  std::string host;  // an IP address
+  std::string_view name;  // a literal, for the header Server
+  std::string host;       // an IP address
   uint16_t port = 0;
+  std::string unix_socket = {};  // If set, the server listens at this path instead.
   size_t threads = 1;
   size_t connections_max = 0;
   size_t buffer_bytes_max =
@@ -32,6 +34,10 @@ struct HttpOptions {
   std::function<void(const std::function<void()>&)> around_handling;
   // The answer to a request that there is no memory for.
   HttpResponse no_room;
+  // Makes the answer to a request that is malformed or too large. Unset: the reason as plain text.
+  std::function<HttpResponse(int status, const std::string& why)> refusal = {};
+  // If set, it makes further header lines for each response, from the CRC-32 of the body.
+  std::function<std::string(uint32_t checksum)> checksum_headers = {};
 };
 
 struct HttpNumbers {
@@ -63,4 +69,4 @@ class HttpServer {
   virtual HttpNumbers numbers() const = 0;
 };
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

@@ -1,7 +1,7 @@
 // The body of a reply, in which large items stay encoded until they are sent.
 //
-// An item's JSON can be seven times as large as its stored form, and a cancelled transaction may return a
-// hundred items. So the gateway holds the JSON of only one of them at a time.
+// A DynamoDB item's JSON can be seven times as large as its stored form, and a cancelled transaction may
+// return a hundred items. So the gateway holds the JSON of only one of them at a time.
 #pragma once
 
 #include <list>
@@ -9,9 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/dynamodb/item/value.h"
-
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 
 // Threads: one at a time.
 class ReplyText {
@@ -23,8 +21,9 @@ class ReplyText {
 
   void Append(ReplyText more);
   void AppendText(std::string_view text);
-  // Appends what AppendItemJson would. REQUIRES: it has at most kLevelsMax levels.
-  void AppendItem(const Item& item);
+  // Appends a large item. When it is sent, `expand` must append exactly `json_bytes` for it.
+  using Expand = void (*)(const std::string& encoded, std::string& json);
+  void AppendEncoded(std::string encoded, size_t json_bytes, Expand expand);
 
   // These describe what is not taken yet.
   bool empty() const { return start_.empty() && items_.empty(); }
@@ -43,6 +42,7 @@ class ReplyText {
   struct LargeItem {
     std::string encoded;
     size_t json_bytes = 0;
+    Expand expand = nullptr;
     std::string text_after = {};
   };
 
@@ -50,4 +50,4 @@ class ReplyText {
   std::list<LargeItem> items_;
 };
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

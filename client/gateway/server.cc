@@ -1,20 +1,25 @@
 // The listener, and the threads that run the event loops.
-#include "client/dynamodb/http/server.h"
+#include "client/gateway/server.h"
 
 #include <absl/synchronization/notification.h>
 #include <atomic>
+#include <boost/asio/basic_socket_acceptor.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <ctime>
+#include <filesystem>
 #include <mutex>
 #include <pthread.h>
 #include <thread>
+#include <tuple>
 #include <utility>
 
-#include "client/dynamodb/http/connection.h"
-#include "client/dynamodb/item/error.h"
+#include "client/gateway/connection.h"
+#include "client/gateway/strings.h"
 
-namespace gyre::dynamodb {
+namespace gyre::gateway {
 namespace {
 
 namespace asio = boost::asio;
@@ -30,6 +35,17 @@ void RunAfter(asio::io_context& io, std::chrono::microseconds time, std::functio
   timer->async_wait([timer, task = std::move(task)](const boost::system::error_code&) { task(); });
 }
 
+using Acceptor = asio::basic_socket_acceptor<asio::generic::stream_protocol>;
+
+// The socket of a process that has ended stays in the file system, and would prevent the next start.
+void RemoveIfStale(asio::io_context& io, const std::string& path) {
+  std::error_code ignored;
+  if (!std::filesystem::is_socket(path, ignored)) return;
+  boost::system::error_code error;
+  std::ignore = asio::local::stream_protocol::socket(io).connect(path, error);
+  if (error == asio::error::connection_refused) std::filesystem::remove(path, ignored);
+}
+
 class AsioServer final : public HttpServer {
  public:
   explicit AsioServer(HttpOptions options)
@@ -37,9 +53,16 @@ class AsioServer final : public HttpServer {
 
   // Throws what Asio does.
   void Listen() {
-    const asio::ip::tcp::endpoint endpoint(asio::ip::make_address(shared_.options.host),
-                                           shared_.options.port);
-    acceptor_ = asio::ip::tcp::acceptor(loops_.front().io, endpoint, /*reuse_addr=*/true);
+    const HttpOptions& options = shared_.options;
+    asio::io_context& io = loops_.front().io;
+    if (options.unix_socket.empty()) {
+      const asio::ip::tcp::endpoint endpoint(asio::ip::make_address(options.host), options.port);
+      acceptor_ = Acceptor(io, endpoint, /*reuse_addr=*/true);
+    } else {
+      RemoveIfStale(io, options.unix_socket);
+      const Acceptor::endpoint_type path = asio::local::stream_protocol::endpoint(options.unix_socket);
+      acceptor_ = Acceptor(io, path);
+    }
   }
 
   absl::Status UseCertificate(const std::string& chain, const std::string& key) override {
@@ -114,18 +137,17 @@ class AsioServer final : public HttpServer {
 
   void Accept() {
     HttpLoop& loop = loops_[accepted_++ % loops_.size()];
-    acceptor_.async_accept(
-        loop.io, [this, &loop](const boost::system::error_code& error, asio::ip::tcp::socket socket) {
-          if (shared_.stopping) return;
-          // No error ends the listener, because the causes pass. The connection waits in the kernel
-          // meanwhile.
-          if (error) return After(kAcceptPause, [this] { Accept(); });
-          Admit(loop, std::move(socket));
-          Accept();
-        });
+    acceptor_.async_accept(loop.io, [this, &loop](const boost::system::error_code& error, HttpSocket socket) {
+      if (shared_.stopping) return;
+      // No error ends the listener, because the causes pass. The connection waits in the kernel
+      // meanwhile.
+      if (error) return After(kAcceptPause, [this] { Accept(); });
+      Admit(loop, std::move(socket));
+      Accept();
+    });
   }
 
-  void Admit(HttpLoop& loop, asio::ip::tcp::socket socket) {
+  void Admit(HttpLoop& loop, HttpSocket socket) {
     if (shared_.connections >= shared_.options.connections_max) {
       ++shared_.refused;
       return;
@@ -149,7 +171,7 @@ class AsioServer final : public HttpServer {
 
   HttpShared shared_;
   std::vector<HttpLoop> loops_;
-  asio::ip::tcp::acceptor acceptor_;
+  Acceptor acceptor_;
   size_t accepted_ = 0;
   std::atomic<uint64_t> certificate_expiry_ = 0;
   std::mutex tls_mutex_;
@@ -161,7 +183,8 @@ class AsioServer final : public HttpServer {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(HttpOptions options) {
-  const std::string where = Join(options.host, " port ", options.port);
+  const std::string where =
+      options.unix_socket.empty() ? Join(options.host, " port ", options.port) : options.unix_socket;
   try {
     auto server = std::make_unique<AsioServer>(std::move(options));
     server->Listen();
@@ -172,4 +195,4 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(HttpOptions options
   }
 }
 
-}  // namespace gyre::dynamodb
+}  // namespace gyre::gateway

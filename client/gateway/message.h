@@ -1,0 +1,46 @@
+// An HTTP request that has arrived whole, and its response.
+#pragma once
+
+#include <poll.h>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/gateway/reply_text.h"
+
+namespace gyre::gateway {
+
+struct HttpRequest {
+  std::string method;
+  std::string target;
+  std::vector<std::pair<std::string, std::string>>
+      headers;  // names in lower case, in the order of their arrival
+  std::string body;
+  int socket = -1;  // Only for CallerHasLeft. The server keeps it open until the request is answered.
+
+  // Whether the client has closed the connection, or at least its sending side. Any thread may ask, until the
+  // request is answered.
+  bool CallerHasLeft() const {
+    pollfd watched = {.fd = socket, .events = POLLRDHUP, .revents = 0};
+    return poll(&watched, 1, /*timeout=*/0) > 0;
+  }
+
+  // The first value of that name; empty if there is none.
+  std::string_view Header(std::string_view name) const {
+    for (const auto& [each, value] : headers) {
+      if (each == name) return value;
+    }
+    return {};
+  }
+};
+
+struct HttpResponse {
+  int status = 200;
+  ReplyText body;
+  std::string_view content_type = "text/plain";  // a literal
+  bool may_be_dropped = false;                   // for lack of memory; the client is then told to ask again
+  std::string headers = {};                      // further lines, each with its CRLF
+};
+
+}  // namespace gyre::gateway

@@ -1,0 +1,25 @@
+// The command line of gyre-http.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <chrono>
+#include <span>
+#include <string>
+
+#include "client/gateway/flags.h"
+
+namespace gyre::http {
+
+struct Flags : gateway::CommonFlags {
+  Flags() { port = 7480; }
+
+  std::string unix_socket;  // If set, `host` and `port` are unused.
+  std::chrono::milliseconds timeout{5000};
+};
+
+// INVALID_ARGUMENT names the flag, and says what it takes.
+absl::StatusOr<Flags> ParseFlags(std::span<const std::string> arguments);
+
+std::string Usage();
+
+}  // namespace gyre::http

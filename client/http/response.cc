@@ -1,0 +1,163 @@
+// Statuses, headers and JSON of responses.
+#include "client/http/response.h"
+
+#include <utility>
+
+#include "client/gateway/strings.h"
+#include "client/notation/notation.h"
+#include "gyre/client.h"
+
+namespace gyre::http {
+namespace {
+
+using gateway::Join;
+using Json = nlohmann::ordered_json;
+
+// A browser must not take a stored value for a page, and nobody may cache one.
+constexpr std::string_view kSafetyHeaders = "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
+
+HttpResponse JsonResponse(int status, const Json& json, const std::string& headers = "") {
+  // A message may quote bytes of the request that are not UTF-8.
+  return {.status = status,
+          .body = json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) + "\n",
+          .content_type = "application/json",
+          .headers = Join(kSafetyHeaders, headers)};
+}
+
+std::string ETagHeader(uint64_t version) { return version == 0 ? "" : Join("ETag: \"", version, "\"\r\n"); }
+std::string ContextHeader(std::string_view context) {
+  return Join("Gyre-Context: ", notation::ToBase64(context), "\r\n");
+}
+
+Json ErrorJson(absl::StatusCode code, std::string_view message, bool may_have_changed) {
+  return {{"error",
+           {{"code", absl::StatusCodeToString(code)},
+            {"message", message},
+            {"outcome", may_have_changed ? "unknown" : "unchanged"}}}};
+}
+
+HttpResponse ConditionFailed(std::string_view message, uint64_t version) {
+  Json json = ErrorJson(absl::StatusCode::kAborted, message, /*may_have_changed=*/false);
+  json["error"]["version"] = version;
+  return JsonResponse(412, json, ETagHeader(version));
+}
+
+HttpResponse RawValue(GetResult found) {
+  // A write with the context would replace siblings that the client has not seen.
+  std::string headers = found.values.size() > 1 ? Join("Gyre-Siblings: ", found.values.size(), "\r\n")
+                                                : ContextHeader(found.context);
+  if (!found.found()) {
+    return JsonResponse(
+        404, ErrorJson(absl::StatusCode::kNotFound, "the key has no value", /*may_have_changed=*/false),
+        headers);
+  }
+  Value& latest = found.values.back();  // They are ordered by timestamp.
+  if (latest.expires_at_ms != 0) headers += Join("Gyre-Expires-At: ", latest.expires_at_ms, "\r\n");
+  return {.body = std::move(latest.bytes),
+          .content_type = "application/octet-stream",
+          .headers = Join(kSafetyHeaders, ETagHeader(latest.version), headers)};
+}
+
+Json WriteJson(const KeyCall& call, const auto& result) {
+  Json json;
+  notation::AddBytes(json, "key", call.key);
+  json["context"] = notation::ToBase64(result.context);
+  if (result.version != 0) json["version"] = result.version;
+  return json;
+}
+
+int HttpStatusOf(const KeyCall& call, const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+      return 400;
+    case absl::StatusCode::kPermissionDenied:
+    case absl::StatusCode::kUnauthenticated:
+      return 403;
+    case absl::StatusCode::kAborted:
+      return ReasonOf(status) == Reason::kTooLate ? 503 : 409;
+    case absl::StatusCode::kFailedPrecondition:
+    case absl::StatusCode::kOutOfRange:
+      return 409;
+    case absl::StatusCode::kResourceExhausted:
+      return ReasonOf(status) == Reason::kTooManySiblings ? 409 : 429;
+    case absl::StatusCode::kUnavailable:
+      return 503;
+    default:
+      return call.is_write() ? 504 : 503;
+  }
+}
+
+}  // namespace
+
+HttpResponse ResponseToGet(const KeyCall& call, GetResult found) {
+  if (call.if_match && *call.if_match != found.version())
+    return ConditionFailed("the key does not have the version of If-Match", found.version());
+  if (found.found() && (call.if_absent || call.if_none_match == found.version()))
+    return {.status = 304, .body = "", .headers = Join(kSafetyHeaders, ETagHeader(found.version()))};
+  HttpResponse response;
+  if (call.as_json) {
+    Json json;
+    notation::AddKeyState(json, call.key, found);
+    response = JsonResponse(200, json, ETagHeader(found.version()) + ContextHeader(found.context));
+  } else {
+    response = RawValue(std::move(found));
+  }
+  response.may_be_dropped = true;
+  return response;
+}
+
+HttpResponse ResponseToList(const KeyCall& call, const ScanPage& page) {
+  Json json = {{"rows", Json::array()}};
+  for (const ScanRow& row : page.rows) {
+    std::vector<notation::RowValue> values;
+    for (const Value& value : row.values) {
+      if (call.keys_only) break;
+      values.push_back(
+          {value.bytes, value.expires_at_ms != 0 ? std::optional(value.expires_at_ms) : std::nullopt});
+    }
+    json["rows"].push_back(notation::RowJson(row.key, values));
+  }
+  if (!page.next_cursor.empty()) json["cursor"] = CursorText(page.next_cursor);
+  HttpResponse response = JsonResponse(200, json);
+  response.may_be_dropped = true;
+  return response;
+}
+
+HttpResponse ResponseToWrite(const KeyCall& call, const PutResult& result) {
+  Json json = WriteJson(call, result);
+  if (call.operation == Operation::kAdd) {
+    json["value"] = result.sum;
+  } else {
+    json["acks"] = result.acks;
+    json["fallbacks"] = result.fallbacks;
+  }
+  if (result.expires_at_ms.value_or(0) != 0) json["expires_at"] = result.expires_at_ms.value_or(0);
+  return JsonResponse(200, json, ETagHeader(result.version) + ContextHeader(result.context));
+}
+
+HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result) {
+  return JsonResponse(200, WriteJson(call, result), ContextHeader(result.context));
+}
+
+HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status) {
+  std::string message(status.message());
+  const int http_status = HttpStatusOf(call, status);
+  if (const std::optional<uint64_t> version = VersionFound(status);
+      version && http_status == 409 && call.operation != Operation::kAdd)
+    return ConditionFailed(message, *version);
+  if (ReasonOf(status) == Reason::kTooLate)
+    message = "the write reached the cluster after its timeout; nothing was changed. Send it again";
+  if (ReasonOf(status) == Reason::kTooManySiblings)
+    message += " (GET with ?format=json, then PUT with Gyre-Context)";
+  if (http_status == 504)
+    message += ". The write may have been applied, so read the key before you repeat it";
+  return JsonResponse(http_status, ErrorJson(status.code(), message, http_status == 504));
+}
+
+HttpResponse Refusal(int http_status, const absl::Status& why) {
+  return JsonResponse(http_status,
+                      ErrorJson(why.code(), std::string(why.message()), /*may_have_changed=*/false),
+                      http_status == 405 ? "Allow: GET, HEAD, PUT, DELETE, POST\r\n" : "");
+}
+
+}  // namespace gyre::http

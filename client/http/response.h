@@ -1,0 +1,24 @@
+// From the result of a call to its HTTP response. Pure functions.
+//
+// Status 504 means that a write may have been applied. After any other error, nothing has changed.
+#pragma once
+
+#include <absl/status/status.h>
+#include <string_view>
+
+#include "client/http/request.h"
+#include "gyre/types.h"
+
+namespace gyre::http {
+
+HttpResponse ResponseToGet(const KeyCall& call, GetResult found);
+HttpResponse ResponseToList(const KeyCall& call, const ScanPage& page);
+HttpResponse ResponseToWrite(const KeyCall& call, const PutResult& result);  // A put or an add.
+HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result);
+
+// For an error of the SDK.
+HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status);
+// For a request that has not reached the cluster.
+HttpResponse Refusal(int http_status, const absl::Status& why);
+
+}  // namespace gyre::http

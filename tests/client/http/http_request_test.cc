@@ -1,0 +1,83 @@
+// What gyre-http makes of a request, and what it refuses.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "client/http/request.h"
+
+namespace gyre::http {
+namespace {
+
+using Headers = std::vector<std::pair<std::string, std::string>>;
+
+KeyCall Parsed(const std::string& method, const std::string& path, Headers headers = {}) {
+  return ParseCall({method, "/v1/kv/" + path, std::move(headers)}).value();
+}
+
+TEST(HttpCall, APlusIsASpaceOnlyInTheQuery) {
+  EXPECT_EQ(Parsed("GET", "carts/a+b%2B/../%00%ff").key, std::string("a+b+/../\0\xff", 10));
+  EXPECT_EQ(Parsed("GET", "carts?key=a+b%2B=%26").key, "a b+=&");
+}
+
+TEST(HttpCall, TheMethodAndTheKeyChooseTheOperation) {
+  EXPECT_EQ(Parsed("HEAD", "carts/7").operation, Operation::kGet);
+  EXPECT_EQ(Parsed("GET", "carts").operation, Operation::kList);
+  EXPECT_EQ(Parsed("DELETE", "carts/7", {{"if-match", "\"12\""}}).if_match, 12U);
+  EXPECT_TRUE(Parsed("PUT", "carts/7", {{"if-none-match", "*"}}).if_absent);
+  EXPECT_EQ(Parsed("POST", "exact/stock?add=-9223372036854775808").delta, INT64_MIN);
+  EXPECT_TRUE(absl::IsUnimplemented(ParseCall({"PATCH", "/v1/kv/carts/7"}).status()));
+}
+
+TEST(HttpCall, WhatIsNotUnderstoodIsRefused) {
+  const struct {
+    HttpRequest request;
+    const char* advice;
+  } cases[] = {
+      {{"GET", "/v2/keys"}, "keys are at /v1/kv/KEYSPACE/KEY"},
+      {{"GET", "/v1/kv/carts/"}, "names no key"},
+      {{"GET", "/v1/kv/carts?key="}, "names no key"},
+      {{"DELETE", "/v1/kv/carts"}, "names no key"},
+      {{"GET", "/v1/kv/carts/100%"}, "%25"},
+      {{"GET", "/v1/kv/carts/%+1"}, "%25"},
+      {{"GET", "/v1/kv/carts/7?key=8"}, "unless the path has one"},
+      {{"PUT", "/v1/kv/carts/7?if_absent=true"}, "it takes key, ttl, w, timeout"},
+      {{"PUT", "/v1/kv/carts/7?ttl=60"}, "such as 30s"},
+      {{"PUT", "/v1/kv/carts/7?ttl=1s&ttl=2s"}, "twice"},
+      {{"PUT", "/v1/kv/carts/7?timeout=61s"}, "from 1ms to 1m"},
+      {{"GET", "/v1/kv/carts?limit=0"}, "from 1 to 1000"},
+      {{"POST", "/v1/kv/carts/7", {}, "milk"}, "use PUT"},
+      {{"POST", "/v1/kv/exact/stock?add=1.5"}, "integer"},
+      {{"DELETE", "/v1/kv/carts/7", {}, "milk"}, "only PUT takes a body"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-match", "12"}}}, "with its quotes"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-match", "*"}}}, "one ETag"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-match", "\"0\""}}}, "one ETag"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-match", "\"1\""}, {"if-match", "\"2\""}}}, "twice"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-none-match", "\"1\""}}}, "in a GET"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-none-match", "*"}, {"gyre-context", "AAEC"}}}, "only one of"},
+      {{"PUT", "/v1/kv/carts/7", {{"if-unmodified-since", "now"}}}, "takes no header"},
+      {{"PUT", "/v1/kv/carts/7", {{"gyre-context", ""}}}, "an earlier response"},
+      {{"PUT", "/v1/kv/carts/7", {{"gyre-contxt", "AAEC"}}}, "it takes gyre-context"},
+      {{"PUT", "/v1/kv/carts/7", {{"content-encoding", "gzip"}}}, "the whole value"},
+  };
+  for (const auto& each : cases) {
+    const absl::Status status = ParseCall(each.request).status();
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << each.request.target;
+    EXPECT_THAT(std::string(status.message()), testing::HasSubstr(each.advice)) << each.request.target;
+  }
+}
+
+TEST(HttpGuard, RefusesWhatAWebPageCanSend) {
+  const auto passes = [](const char* name, const char* value, bool over_tcp = true) {
+    return CheckNotFromWebPage({"GET", "/", {{name, value}}}, over_tcp).ok();
+  };
+  for (const char* host : {"localhost", "LOCALHOST:7480", "127.0.0.1:7480", "127.0.0.2", "[::1]:7480"})
+    EXPECT_TRUE(passes("host", host)) << host;
+  for (const char* host : {"shop.example", "127.0.0.1.shop.example", "localhost.shop.example:7480", "[", ""})
+    EXPECT_FALSE(passes("host", host)) << host;
+  EXPECT_TRUE(passes("host", "gyre", /*over_tcp=*/false));
+  EXPECT_FALSE(passes("origin", "null"));
+  EXPECT_FALSE(passes("sec-fetch-site", "same-site"));
+  EXPECT_TRUE(passes("sec-fetch-site", "none"));
+}
+
+}  // namespace
+}  // namespace gyre::http
