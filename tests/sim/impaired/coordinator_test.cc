@@ -10,8 +10,10 @@ namespace {
 struct ImpairedScene : HangScene {
   explicit ImpairedScene(ConflictRule rule) : HangScene(2, rule) {
     cluster.on_frame = [this](size_t, size_t, const std::vector<Message>& batch) {
-      for (const Message& message : batch)
+      for (const Message& message : batch) {
         forwards += std::holds_alternative<peer::Forward>(message.body) ? 1 : 0;
+        reads += std::holds_alternative<peer::FetchRow>(message.body) ? 1 : 0;
+      }
       return true;
     };
   }
@@ -20,6 +22,7 @@ struct ImpairedScene : HangScene {
   }
 
   int forwards = 0;
+  int reads = 0;
 };
 
 TEST(ImpairedCoordinator, ALoneWriterGetsNoSiblingWhenItsNodeFillsUpAndRecovers) {
@@ -31,7 +34,9 @@ TEST(ImpairedCoordinator, ALoneWriterGetsNoSiblingWhenItsNodeFillsUpAndRecovers)
   EXPECT_EQ(scene.forwards, 1);
   scene.cluster.node(0).SetDiskFull(false);
   scene.cluster.Run(Millis(1));
+  scene.reads = 0;
   ASSERT_EQ(scene.PutAt(0, "juice"), absl::OkStatus());
+  EXPECT_GT(scene.reads, 0) << "the node's own row may lack the last write";
   EXPECT_EQ(scene.forwards, 1);
   const GetResult got = GetFromAll(scene.cluster, scene.kKeyspace, scene.kKey);
   ASSERT_EQ(got.values.size(), 1);
