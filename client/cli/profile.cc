@@ -118,8 +118,12 @@ absl::Status WriteProfiles(const fs::path& target, const Profiles& profiles) {
   text << kHead << root << "\n";
 
   const std::string beside = target.string() + "." + std::to_string(getpid());
-  if (ReplaceFile({AT_FDCWD, target, beside, Durable::kIfPossible}, text.str(), 0600))
-    return absl::OkStatus();
+  const Replacing how = {.folder = AT_FDCWD,
+                         .name = target,
+                         .part = beside,
+                         .durable = Durable::kIfPossible,
+                         .keep_owner = true};
+  if (ReplaceFile(how, text.str(), 0600)) return absl::OkStatus();
   return CannotWrite(target);
 }
 
@@ -167,7 +171,7 @@ absl::StatusOr<Profiles> ReadProfiles(const std::string& path) {
   try {
     return ProfilesOf(toml::parse(text));
   } catch (const toml::parse_error& error) {
-    return wrong(error.source(), WithAdvice(error.description()));
+    return wrong(error.source(), WithAdvice(error.description(), text, error.source().begin.line));
   } catch (const WrongProfile& error) {
     return wrong(error.where, error.what);
   }

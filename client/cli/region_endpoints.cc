@@ -12,6 +12,7 @@
 #include "proto/channel.h"
 #include "proto/kv.grpc.pb.h"
 #include "ring/regions.h"
+#include "ring/shell_word.h"
 
 namespace gyre::cli {
 namespace {
@@ -38,7 +39,7 @@ std::string HowToAskRegion(const v1::Topology& topology, const std::string& regi
     if (name == region && !node.address().empty() && addresses.size() < kListedMax)
       addresses.push_back(node.address());
   }
-  if (!addresses.empty()) return "Give --endpoints " + absl::StrJoin(addresses, ",");
+  if (!addresses.empty()) return "Give --endpoints " + AsShellWord(absl::StrJoin(addresses, ","));
   if (regions.empty() || regions.contains(region)) return "Give --endpoints of that region";
   return "Give --region with one of the cluster's regions: " + absl::StrJoin(regions, ", ");
 }

@@ -136,7 +136,8 @@ absl::Status ReadFile(const std::string& file, GivenSettings& given) {
   try {
     root = toml::parse(content);
   } catch (const toml::parse_error& error) {
-    return Wrong(file + ":" + std::to_string(error.source().begin.line), WithAdvice(error.description()));
+    const size_t line = error.source().begin.line;
+    return Wrong(file + ":" + std::to_string(line), WithAdvice(error.description(), content, line));
   }
   for (const auto& [key, node] : root) {
     const std::string where = file + ":" + std::to_string(key.source().begin.line);

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <fcntl.h>
 #include <filesystem>
+#include <tuple>
 #include <unistd.h>
 
 namespace gyre {
@@ -54,10 +55,22 @@ bool PutInPlace(const Replacing& how, int file) {
          (!sync || SyncFolder(how) || how.durable == Durable::kIfPossible);
 }
 
+void CopyOwnerAndMode(const struct stat& replaced, int file) {
+  constexpr mode_t kPermissions = 07777;
+  // Only root may give a file away, but everybody may choose among their own groups.
+  if (fchown(file, replaced.st_uid, replaced.st_gid) != 0)
+    std::ignore = fchown(file, static_cast<uid_t>(-1), replaced.st_gid);
+  fchmod(file, replaced.st_mode & kPermissions);
+}
+
 bool ReplaceFile(const Replacing& how, std::string_view content, mode_t mode) {
   const int file =
       openat(how.folder, how.part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
   if (file < 0) return false;
+  if (struct stat old{}; how.keep_owner && fstatat(how.folder, how.name.c_str(), &old, 0) == 0) {
+    old.st_mode = mode;
+    CopyOwnerAndMode(old, file);
+  }
   if (CloseAfter(file, WriteAll(file, content) && PutInPlace(how, file))) return true;
   const int error = errno;
   unlinkat(how.folder, how.part.c_str(), 0);

@@ -97,23 +97,8 @@ absl::Status TakePassphraseVariables(PassphraseFlags& flags) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
-void AddPassphrase(CLI::App& command, PassphraseFlags& flags, const std::string& prefix) {
-  const std::string what = prefix.empty() ? "the passphrase for encryption" : "the new passphrase";
-  CLI::Option* const file =
-      command.add_option("--" + prefix + "passphrase-file", flags.file, "A file with " + what)
-          ->type_name("FILE")
-          ->check(NotEmpty());
-  command
-      .add_option("--" + prefix + "passphrase-command", flags.command, "A shell command that prints " + what)
-      ->type_name("COMMAND")
-      ->check(NotEmpty())
-      ->excludes(file);
-}
-
-absl::StatusOr<std::string> ReadPassphrase(const PassphraseFlags& flags, bool is_new,
-                                           const std::string& prefix) {
+absl::StatusOr<std::string> PassphraseOf(const PassphraseFlags& flags, bool is_new,
+                                         const std::string& prefix) {
   if (!flags.file.empty())
     return PassphraseIn(ReadInput(flags.file, 4 * kPassphraseBytesMax), "the passphrase file " + flags.file,
                         is_new);
@@ -132,13 +117,55 @@ absl::StatusOr<std::string> ReadPassphrase(const PassphraseFlags& flags, bool is
   return typed;
 }
 
-absl::StatusOr<backup::Unlocking> UnlockingOf(PassphraseFlags flags) {
+// The Unicode spaces and format characters that text picks up from web pages and word processors.
+bool HasInvisibleCharacter(std::string_view text) {
+  constexpr std::pair<std::string_view, std::string_view> kRanges[] = {
+      {"\u00a0", "\u00a0"}, {"\u00ad", "\u00ad"}, {"\u2000", "\u200f"}, {"\u2028", "\u2029"},
+      {"\u202f", "\u202f"}, {"\u205f", "\u2064"}, {"\u3000", "\u3000"}, {"\ufeff", "\ufeff"}};
+  for (; !text.empty(); text.remove_prefix(1)) {
+    for (const auto& [first, last] : kRanges) {
+      const std::string_view character = text.substr(0, first.size());
+      if (first <= character && character <= last) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+void AddPassphrase(CLI::App& command, PassphraseFlags& flags, const std::string& prefix) {
+  const std::string what = prefix.empty() ? "the passphrase for encryption" : "the new passphrase";
+  CLI::Option* const file =
+      command.add_option("--" + prefix + "passphrase-file", flags.file, "A file with " + what)
+          ->type_name("FILE")
+          ->check(NotEmpty());
+  command
+      .add_option("--" + prefix + "passphrase-command", flags.command, "A shell command that prints " + what)
+      ->type_name("COMMAND")
+      ->check(NotEmpty())
+      ->excludes(file);
+}
+
+absl::StatusOr<std::string> ReadPassphrase(const Session& session, const PassphraseFlags& flags, bool is_new,
+                                           const std::string& prefix) {
+  absl::StatusOr<std::string> passphrase = PassphraseOf(flags, is_new, prefix);
+  if (is_new && passphrase.ok() && HasInvisibleCharacter(*passphrase)) {
+    session.Warn(
+        "the passphrase contains a no-break space or another invisible character, which is part of it. If "
+        "you "
+        "did not mean that, choose a new one with gyre backups passphrase");
+  }
+  return passphrase;
+}
+
+absl::StatusOr<backup::Unlocking> UnlockingOf(const Session& session, PassphraseFlags flags) {
   const auto has_source = [&] { return !flags.file.empty() || !flags.command.empty(); };
   if (!has_source()) {
     if (absl::Status status = TakePassphraseVariables(flags); !status.ok()) return status;
   }
-  return backup::Unlocking{.required = flags.encrypt || has_source(),
-                           .passphrase = [flags](bool is_new) { return ReadPassphrase(flags, is_new); }};
+  return backup::Unlocking{
+      .required = flags.encrypt || has_source(),
+      .passphrase = [&session, flags](bool is_new) { return ReadPassphrase(session, flags, is_new); }};
 }
 
 }  // namespace gyre::cli

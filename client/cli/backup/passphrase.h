@@ -18,12 +18,14 @@ struct PassphraseFlags {
 void AddPassphrase(CLI::App& command, PassphraseFlags& flags, const std::string& prefix = "");
 
 // Asks on the terminal if `flags` name no source, and twice for a new passphrase. INVALID_ARGUMENT if there
-// is no terminal, or the text is no passphrase. FAILED_PRECONDITION if the command fails.
-absl::StatusOr<std::string> ReadPassphrase(const PassphraseFlags& flags, bool is_new,
+// is no terminal, or the text is no passphrase. FAILED_PRECONDITION if the command fails. Warns if a new
+// passphrase has a character that cannot be seen.
+absl::StatusOr<std::string> ReadPassphrase(const Session& session, const PassphraseFlags& flags, bool is_new,
                                            const std::string& prefix = "");
 
-// By `flags`, or else by the environment. INVALID_ARGUMENT if that is ambiguous.
-absl::StatusOr<backup::Unlocking> UnlockingOf(PassphraseFlags flags);
+// By `flags`, or else by the environment. INVALID_ARGUMENT if that is ambiguous. `session` outlives the
+// result.
+absl::StatusOr<backup::Unlocking> UnlockingOf(const Session& session, PassphraseFlags flags);
 
 // `gyre backups passphrase`. `session` outlives `backups`.
 void AddPassphraseCommand(CLI::App& backups, Session& session);

@@ -21,7 +21,7 @@ void ChangePassphrase(Session& session, const PassphraseChange& change) {
   const std::unique_ptr<backup::ObjectStore> store =
       OpenOrFail(session, change.location, change.from, /*create=*/false);
   if (store == nullptr) return;
-  const absl::StatusOr<std::string> passphrase = ReadPassphrase(change.to, /*is_new=*/true, "new-");
+  const absl::StatusOr<std::string> passphrase = ReadPassphrase(session, change.to, /*is_new=*/true, "new-");
   if (!passphrase.ok()) return session.FailHere(passphrase.status());
   const absl::Status status = dynamic_cast<backup::EncryptedStore&>(*store).ChangePassphrase(*passphrase);
   if (!status.ok()) return session.Fail(status, Effect::kWrite);

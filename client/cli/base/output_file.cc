@@ -18,7 +18,6 @@ namespace {
 
 constexpr char kPart[] = ".gyre-part";  // a name that nobody else has a file of
 constexpr mode_t kMode = 0666;          // less what the user's mask takes
-constexpr mode_t kPermissions = 07777;
 
 // Through links, so that a link stays one, also one whose file is not there yet.
 std::string PlaceOf(const std::string& path) {
@@ -72,7 +71,7 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Open(const std::string& 
     close(fd);
     return absl::FailedPreconditionError("another program has just written " + path);
   }
-  if (!part.empty() && exists) fchmod(fd, there.st_mode & kPermissions);
+  if (!part.empty() && exists) CopyOwnerAndMode(there, fd);
   std::FILE* const file = fdopen(fd, "wb");
   if (file == nullptr) {
     close(fd);

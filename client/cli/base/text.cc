@@ -1,8 +1,6 @@
 // Parsing and escaping of small texts.
 #include "client/cli/base/text.h"
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 #include <algorithm>
 #include <array>
@@ -58,14 +56,6 @@ std::string Escaped(std::string_view text, bool keeps_layout) {
 
 std::string ShownKey(const std::string& key) {
   return IsUtf8(key) ? Escaped(key, /*keeps_layout=*/false) : "base64:" + ToBase64(key);
-}
-
-std::string AsShellWord(const std::string& text) {
-  const bool plain = !text.empty() && std::ranges::all_of(text, [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("-_.,:/").find(c) != std::string_view::npos;
-  });
-  return plain ? text : "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
 }
 
 }  // namespace gyre::cli

@@ -15,6 +15,7 @@
 #include "proto/support/input/utf8.h"
 #include "proto/support/numbers/number_text.h"
 #include "ring/hex.h"
+#include "ring/shell_word.h"
 
 namespace gyre::cli {
 
@@ -41,8 +42,5 @@ std::string Escaped(std::string_view text, bool keeps_layout);
 
 // A key as a column of a table: what would break the line or the terminal is escaped.
 std::string ShownKey(const std::string& key);
-
-// Quoted for sh, if it needs that.
-std::string AsShellWord(const std::string& text);
 
 }  // namespace gyre::cli

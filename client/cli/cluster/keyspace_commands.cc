@@ -1,6 +1,7 @@
 // keyspace create, list, set, drop.
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <memory>
 
@@ -29,6 +30,7 @@ struct KeyspaceFlags {
   std::string ttl;
   bool strict = false;
   bool sure = false;
+  bool if_not_exists = false;
   std::string partition_until;
   uint32_t partition_bytes = 0;
   std::string copies;
@@ -44,10 +46,14 @@ std::string CopiesOrN(const KeyspaceInfo& keyspace) {
   return keyspace.copies.empty() ? std::to_string(keyspace.n) : CopiesText(RingCopiesOf(keyspace.copies));
 }
 
-std::optional<uint64_t> TtlMsOf(const std::string& text) {
+std::optional<uint64_t> TtlMsOf(const Session& session, const std::string& text) {
   if (text.empty()) return std::nullopt;
   const auto ttl = ParseDuration(text);
   if (!ttl) throw CLI::ValidationError("--ttl", "must be like 30s, 5m, 1h or 7d; 0s: never");
+  if (ttl->count() > 0 && *ttl < std::chrono::seconds(1)) {
+    session.Warn("--ttl " + text +
+                 " is less than a second, so values expire almost at once; the unit for minutes is m");
+  }
   return static_cast<uint64_t>(ttl->count());
 }
 
@@ -135,6 +141,38 @@ void WarnOfTooFewNodes(Session& session, const KeyspaceInfo& keyspace, bool n_is
                             members == 1 ? " replica" : " replicas", " until you add nodes"));
 }
 
+// For create --if-not-exists. Prints the keyspace as it is, and warns of each setting that differs from
+// `wanted`.
+void TellExisting(Session& session, KeyspaceInfo wanted) {
+  const auto info = session.ClusterStatus();
+  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
+  const auto found = std::ranges::find(info->keyspaces, wanted.name, &KeyspaceInfo::name);
+  if (found == info->keyspaces.end()) {
+    return session.Fail(kOtherFailure, "ABORTED",
+                        "keyspace " + wanted.name + " is being created or dropped; run the command again");
+  }
+  // --n counts the copies of the only region, and --copies overrides it.
+  if (!wanted.copies.empty()) wanted.n = wanted.copies.front().n;
+  if (wanted.copies.empty() && found->copies.size() == 1)
+    wanted.copies = {{found->copies.front().region, wanted.n}};
+  wanted.id = found->id;
+  const Json has = KeyspaceJson(*found);
+  const Json wants = KeyspaceJson(wanted);
+  Json fields = has;
+  fields.update(wants);
+  std::vector<std::string> differences;
+  for (const auto& field : fields.items()) {
+    const std::string actual = has.value(field.key(), Json("none")).dump();
+    const std::string asked = wants.value(field.key(), Json("none")).dump();
+    if (actual != asked) differences.push_back(absl::StrCat(field.key(), " is ", actual, ", not ", asked));
+  }
+  if (!differences.empty()) {
+    session.Warn(absl::StrCat("keyspace ", wanted.name, " exists with other settings, and was not changed: ",
+                              absl::StrJoin(differences, "; ")));
+  }
+  Told(session, KeyspaceResult{.keyspace = *found, .layout_epoch = info->layout_epoch});
+}
+
 void List(Session& session) {
   const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
@@ -201,6 +239,8 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 256))
       ->excludes(until, encoded);
+  create->add_flag("--if-not-exists", flags->if_not_exists,
+                   "Succeed if the keyspace exists, and warn if its settings differ");
   Explain(
       *create,
       "When two clients write one key at the same time, --conflict decides:\n"
@@ -224,13 +264,14 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
     made.r = ReplicasOf("--r", flags->r);
     made.w = ReplicasOf("--w", flags->w);
     made.conflict = flags->conflict;
-    made.ttl_ms = TtlMsOf(flags->ttl).value_or(0);
+    made.ttl_ms = TtlMsOf(session, flags->ttl).value_or(0);
     made.strict = flags->strict;
     made.partition_until = encoded->count() > 0
                                ? BytesOfBase64("--partition-until-base64", flags->partition_until)
                                : flags->partition_until;
     made.partition_bytes = flags->partition_bytes;
     const absl::StatusOr<KeyspaceResult> created = session.Admin().CreateKeyspace(made);
+    if (flags->if_not_exists && absl::IsAlreadyExists(created.status())) return TellExisting(session, made);
     if (created.ok()) {
       session.ForgetContextsIn(made.name);
       WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
@@ -268,7 +309,7 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
                       {.name = flags->name,
                        .r = ReplicasOf("--r", flags->r),
                        .w = ReplicasOf("--w", flags->w),
-                       .ttl_ms = TtlMsOf(flags->ttl),
+                       .ttl_ms = TtlMsOf(session, flags->ttl),
                        .strict = strict->count() > 0 ? std::optional(flags->strict) : std::nullopt}));
   });
 }

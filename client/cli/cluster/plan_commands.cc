@@ -22,6 +22,7 @@
 #include "client/cli/cluster/leavers.h"
 #include "client/cli/cluster/plan_file.h"
 #include "client/cli/cluster/plan_text.h"
+#include "ring/shell_word.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::cli {
@@ -188,8 +189,9 @@ void MakePlan(Session& session, const PlanFlags& flags) {
                                             : "run:\n  gyre" + session.cluster_options + " cluster apply " +
                                                   flags.out + " --wait"));
   }
-  session.Print(flags.out.empty() ? "nothing is changed; with --out FILE it can be applied"
-                                  : "nothing is changed; gyre cluster apply " + flags.out + " does it");
+  session.Print(flags.out.empty()
+                    ? "nothing is changed; with --out FILE it can be applied"
+                    : "nothing is changed; gyre cluster apply " + AsShellWord(flags.out) + " does it");
 }
 
 // How many members have got their data.

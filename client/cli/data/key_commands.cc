@@ -145,6 +145,19 @@ void Remember(Session& session, const std::string& key, const std::string& conte
   if (session.memory != nullptr) session.memory->Saw(session.keyspace, key, context);
 }
 
+// In a linearizable keyspace, the context that a shell remembers is a condition, which fails for ever once
+// the key is gone. The user gave no condition, so the context is dropped and the command can be repeated.
+void FailWrite(Session& session, const std::string& key, const Flags& flags, const absl::Status& status) {
+  const bool is_remembered = flags.context.empty() && ContextFor(session, key, flags).has_value();
+  if (!is_remembered || VersionFound(status) != 0U) return session.Fail(status, Effect::kWrite);
+  session.ForgetContext(key);
+  session.Fail(ExitCodeOf(status, Effect::kWrite), CodeName(status.code()),
+               "key \"" + key +
+                   "\" has expired or was deleted since this shell saw it, so nothing was changed. "
+                   "Repeat the command to carry it out anyway",
+               /*version=*/0);
+}
+
 void AddExpiry(Json& json, const PutResult& put) {
   if (put.expires_at_ms.value_or(0) != 0) json["expires_at"] = *put.expires_at_ms;
 }
@@ -164,7 +177,7 @@ void Put(Session& session, const Flags& flags) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto put = client->Put(key, std::move(value), options);
-  if (!put.ok()) return session.Fail(put.status(), Effect::kWrite);
+  if (!put.ok()) return FailWrite(session, key, flags, put.status());
   Remember(session, key, put->context);
   if (!session.json) return;
   Json json;
@@ -283,7 +296,7 @@ void Delete(Session& session, Flags& flags) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto result = client->Delete(key, options);
-  if (!result.ok()) return session.Fail(result.status(), Effect::kWrite);
+  if (!result.ok()) return FailWrite(session, key, flags, result.status());
   Remember(session, key, result->context);
   const size_t left = options.context ? ValuesLeft(*client, key, *result) : 0;
   if (left > 0) {

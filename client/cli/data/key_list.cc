@@ -128,6 +128,7 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
     if (absl::Status status = ChooseForm(*line); !status.ok()) return status;
   }
   if (form_ == Form::kText && line->starts_with('"') && line->ends_with('"')) ++quoted_;
+  if (form_ == Form::kText && !IsUtf8(*line)) ++not_utf8_;
   if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = number;
   absl::StatusOr<std::string> named = KeyOf(*std::move(line));
   if (!named.ok())
@@ -142,6 +143,11 @@ std::string KeyList::Warning() const {
     absl::StrAppend(&warning, warning.empty() ? "" : "; ",
                     "keys in quotes, which are part of the key: ", quoted_,
                     " (jq -r prints strings without them)");
+  }
+  if (not_utf8_ > 0) {
+    absl::StrAppend(&warning, warning.empty() ? "" : "; ",
+                    "keys that are not UTF-8, and were taken byte for byte: ", not_utf8_,
+                    " (if the list was saved on Windows, convert it with iconv -f WINDOWS-1252 -t UTF-8)");
   }
   if (begins_with_array_) {
     absl::StrAppend(&warning, warning.empty() ? "" : "; ",

@@ -55,6 +55,7 @@ class KeyList {
   uint64_t with_spaces_ = 0;        // keys
   uint64_t first_with_spaces_ = 0;  // its line
   uint64_t quoted_ = 0;             // keys
+  uint64_t not_utf8_ = 0;           // keys
 };
 
 }  // namespace gyre::cli

@@ -83,8 +83,9 @@ class Shell {
   }
 
  private:
-  absl::StatusOr<std::string> NextLine(const std::string& prompt) {
-    if (prompt_) return prompt_->Read(prompt);
+  absl::StatusOr<std::string> NextLine(bool continues) {
+    if (prompt_)
+      return prompt_->Read(continues ? "> " : "gyre:" + ShownKey(session_.keyspace) + "> ", continues);
     absl::StatusOr<std::string> line = script_.Next();
     if (line.ok() && !told_of_encoding_ && !IsUtf8(*line)) {
       told_of_encoding_ = true;
@@ -97,7 +98,7 @@ class Shell {
 
   // As the two. A command may take several lines.
   absl::StatusOr<CommandWords> NextCommand() {
-    absl::StatusOr<std::string> line = NextLine("gyre:" + ShownKey(session_.keyspace) + "> ");
+    absl::StatusOr<std::string> line = NextLine(/*continues=*/false);
     if (!prompt_) memory_.line = script_.line();
     if (!line.ok()) return line.status();
     CommandWords command;
@@ -105,7 +106,7 @@ class Shell {
       if (bytes > ShellScript::kLineBytesMax)
         return absl::InvalidArgumentError("the command has more than " +
                                           ExactBytes(ShellScript::kLineBytesMax));
-      line = NextLine("> ");
+      line = NextLine(/*continues=*/true);
       if (absl::IsOutOfRange(line.status())) break;
       if (!line.ok()) return line.status();
     }

@@ -49,6 +49,17 @@ void ShowChoices(const std::vector<std::wstring>& choices) {
   std::puts(text.c_str());
 }
 
+unsigned char InsertTab(EditLine* editor) {
+  el_winsertstr(editor, L"\t");
+  return CC_REFRESH;
+}
+
+// More input is waiting if text was pasted, or typed ahead.
+bool MoreIsWaiting() {
+  int bytes = 0;
+  return ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
+}
+
 termios as_found;  // of the terminal
 
 void EndCleanly(int signal) {
@@ -96,7 +107,8 @@ ShellPrompt::ShellPrompt(const std::string& history_path, Completer complete)
 
 ShellPrompt::~ShellPrompt() { el_end(editor_); }
 
-absl::StatusOr<std::string> ShellPrompt::Read(const std::string& prompt) {
+absl::StatusOr<std::string> ShellPrompt::Read(const std::string& prompt, bool continues) {
+  continues_ = continues;
   prompt_ = ToWide(prompt);
   dropped_ = unreadable_ = cut_ = false;
   waited_ = -1;
@@ -179,14 +191,16 @@ unsigned char ShellPrompt::Complete(EditLine* editor, int /*key*/) {
   const LineInfoW* const line = el_wline(editor);
   // The word at the cursor may have no characters yet: one more makes sure that it is there.
   auto words = SplitWords(ToBytes(std::wstring(line->buffer, line->cursor)) + "x");
-  if (!words.ok() || words->empty() || !words->back().ends_with('x'))
-    return CC_ERROR;  // or it is in a comment
+  const std::wstring_view before(line->buffer, line->cursor);
+  const bool is_escaped = (before.size() - (before.find_last_not_of(L'\\') + 1)) % 2 == 1;
+  if (!words.ok() || is_escaped || Of(editor).continues_) return InsertTab(editor);
+  if (words->empty() || !words->back().ends_with('x')) return CC_ERROR;  // or it is in a comment
   words->back().pop_back();
   const std::wstring word = ToWide(words->back());
   std::vector<std::wstring> found;
   for (const std::string& each : Of(editor).complete_(*words)) found.push_back(ToWide(each));
   std::erase_if(found, [&](const std::wstring& each) { return each.size() < word.size() || each.empty(); });
-  if (found.empty()) return CC_ERROR;
+  if (found.empty()) return MoreIsWaiting() ? InsertTab(editor) : CC_ERROR;
   std::wstring shared = found.front();
   for (const std::wstring& each : found) {
     shared.erase(std::ranges::mismatch(shared, each).in1, shared.end());

@@ -25,8 +25,9 @@ class ShellPrompt {
   ShellPrompt& operator=(const ShellPrompt&) = delete;
 
   // The line as it was typed, without its end. OUT_OF_RANGE: Ctrl-D, or the terminal is gone. CANCELLED:
-  // Ctrl-C dropped it. INVALID_ARGUMENT, with a sentence: some of it did not arrive.
-  absl::StatusOr<std::string> Read(const std::string& prompt);
+  // Ctrl-C dropped it. INVALID_ARGUMENT, with a sentence: some of it did not arrive. If the line
+  // `continues` a command, a tab is an ordinary character, as it is within quotes.
+  absl::StatusOr<std::string> Read(const std::string& prompt, bool continues);
 
  private:
   static ShellPrompt& Of(EditLine* editor);
@@ -45,6 +46,7 @@ class ShellPrompt {
   std::wstring prompt_;
   std::optional<char> put_back_;  // read, and not yet part of a character
   // Of the line that is being read.
+  bool continues_ = false;
   bool dropped_ = false;
   bool unreadable_ = false;  // some bytes were no characters
   bool cut_ = false;         // the terminal has dropped some

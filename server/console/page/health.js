@@ -1,6 +1,6 @@
 // Shows the verdict and the findings of health.h, with names in place of ids.
 import { Command, html, linkTo } from "./parts.js";
-import { clock, count, duration, withNames } from "./words.js";
+import { clock, count, duration, withNames, wordsOf } from "./words.js";
 
 // The style of each verdict and severity. The others look like a note.
 const LEVELS = { healthy: "fine", warning: "warning", degraded: "warning", unavailable: "critical", unreachable: "critical", lost: "critical" };
@@ -19,9 +19,6 @@ export function healthOf(cluster) {
   if (cluster.error) return blind("No node answers.", cluster.error, "Start the nodes, or check the network. Then ask again:", "gyre cluster status");
   return cluster.health ?? { verdict: "checking", summary: "Asking the cluster…", findings: [] };
 }
-
-// Command quotes each word itself.
-const wordsOf = (line) => line.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
 
 // One line in place of the card, so that the screen's own content stays in view.
 export function FindingLink({ finding: { severity, title }, cluster }) {

@@ -48,6 +48,9 @@ export const withNames = (text, cluster) => text.replace(/\b([0-9a-f]{16})\b( \(
 // One word of a shell's command, whatever is in it.
 export const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
+// The inverse, for a command that a node has quoted. Quoting its words again keeps a wrong one harmless.
+export const wordsOf = (line) => (line.match(/(?:'[^']*'|\\.|[^ ])+/gs) ?? []).map((word) => word.replace(/'([^']*)'|\\(.)/gs, "$1$2"));
+
 // As the command line shows one that is no text.
 export function keyText(base64) {
   const text = new TextDecoder().decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));

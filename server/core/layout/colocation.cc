@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "ring/shell_word.h"
 #include "storage/format/failure_reason.h"
 
 namespace gyre {
@@ -122,14 +123,6 @@ bool IsRepair(const View& base, const MemberChanges& changes, const ClusterStati
   std::vector<NodeId> leavers = changes.remove;
   for (const MemberChanges::Replacement& each : changes.replace) leavers.push_back(each.old);
   return std::ranges::any_of(leavers, [&](NodeId node) { return !IsUp(statistics, node); });
-}
-
-std::string AsShellWord(const std::string& text) {
-  constexpr char kPlain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_./";
-  if (text.find_first_not_of(kPlain) == std::string::npos) return text;
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return word + "'";
 }
 
 }  // namespace

@@ -219,6 +219,25 @@ class Prompt(ClusterTest):
         self.assertIn("get a\\134 long-key", history)  # a key that was seen
         self.assertIn("cluster can-restart --help", history)
 
+    def test_a_tab_within_quotes_is_kept(self):
+        shell = self.prompt()
+        self.type(shell, 'put tab1 "12\t34"', "put tab2 'a\nclus\tb'")
+        shell.type("exit\n")
+        shell.read()
+        self.assertEqual([self.cluster.cli("get", key).stdout for key in ("tab1", "tab2")], [b"12\t34", b"a\nclus\tb"])
+
+    def test_a_put_of_a_key_that_is_gone_works_when_repeated(self):
+        self.assert_exit(0, self.cluster.cli("keyspace", "create", "exact", "--conflict", "linearizable"))
+        shell = self.prompt()
+        self.type(shell, "-k exact put gone first")
+        self.assert_exit(0, self.cluster.cli("-k", "exact", "delete", "gone"))
+        shell.type("-k exact put gone second\n")
+        shell.until("has expired or was deleted")
+        self.await_prompt(shell)
+        self.assert_exit(3, self.cluster.cli("-k", "exact", "get", "gone"))
+        self.type(shell, "-k exact put gone second")
+        self.assertEqual(self.cluster.cli("-k", "exact", "get", "gone").stdout, b"second")
+
     def test_history_is_kept_whatever_ends_a_shell(self):
         one, other = self.prompt(), self.prompt()
         self.type(one, "put h1 v")

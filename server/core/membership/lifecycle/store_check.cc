@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/shell_word.h"
+
 namespace gyre {
 
 void StoreCheck::Check() {
@@ -45,7 +47,7 @@ void StoreCheck::WarnOfIgnoredSettings(MembershipOutbox& out) {
                            "', but this node is a member with the " + name + " '" + actual +
                            "'. The setting counts only when a node joins. To change the " + name +
                            ", apply this plan: gyre cluster plan --" + name + " " + ToString(known_.self()) +
-                           "=" + setting + " --out plan.json. Otherwise correct the setting.");
+                           "=" + AsShellWord(setting) + " --out plan.json. Otherwise correct the setting.");
   };
   compare("zone", known_.book.self().zone, member.zone);
   compare("weight", std::to_string(known_.book.self().weight), std::to_string(member.weight));
