@@ -88,6 +88,13 @@ absl::StatusOr<std::unique_ptr<TextInput>> TextInput::Open(std::string name,
   return input;
 }
 
+std::unique_ptr<TextInput> TextInput::OfText(std::string text) {
+  std::unique_ptr<TextInput> input(new TextInput("the text", nullptr));
+  input->text_ = std::move(text);
+  input->ended_ = true;
+  return input;
+}
+
 absl::Status TextInput::Wrong(const std::string& what) const {
   return absl::InvalidArgumentError(name_ + " " + what);
 }
@@ -113,7 +120,6 @@ absl::Status TextInput::Begin(const std::string& encoding) {
   // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
   old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) &&
               text_.find("\r\n") == std::string::npos;
-  if (old_ends_) std::ranges::replace(text_, '\r', '\n');
   return absl::OkStatus();
 }
 
@@ -126,31 +132,51 @@ absl::Status TextInput::Fill() {
 }
 
 absl::Status TextInput::Decode(const std::string& bytes) {
-  const size_t before = text_.size();
   if (decoder_ == nullptr) {
     text_ += bytes;
   } else if (!decoder_->Convert(bytes, text_) || (ended_ && !decoder_->Finish(text_))) {
     return Wrong("has bytes that are invalid in its encoding");
   }
-  if (old_ends_) std::replace(text_.begin() + static_cast<std::ptrdiff_t>(before), text_.end(), '\r', '\n');
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> TextInput::NextPiece(size_t bytes_max) {
-  size_t searched = at_;
-  for (;;) {
-    const size_t end = std::min(text_.find('\n', searched), text_.size());
-    if (end < text_.size() || ended_ || end - at_ >= bytes_max) {
-      const size_t length = std::min({end + 1, text_.size(), at_ + bytes_max}) - at_;
-      std::string piece = text_.substr(at_, length);
-      at_ += length;
-      return piece;
-    }
-    text_.erase(0, at_);
-    searched = text_.size();
-    at_ = 0;
+absl::StatusOr<std::string_view> TextInput::Peek(size_t offset) {
+  while (at_ + offset >= text_.size()) {
+    if (ended_) return std::string_view();
+    text_.erase(0, std::exchange(at_, 0));
     if (absl::Status status = Fill(); !status.ok()) return status;
   }
+  return std::string_view(text_).substr(at_ + offset);
+}
+
+absl::StatusOr<std::string_view> TextInput::PeekLine(size_t offset, size_t bytes_max) {
+  size_t length = 0;
+  for (bool whole = false; !whole && length < bytes_max;) {
+    const absl::StatusOr<std::string_view> more = Peek(offset + length);
+    if (!more.ok()) return more.status();
+    const size_t end = old_ends_ ? more->find_first_of("\r\n") : more->find('\n');
+    whole = end != std::string_view::npos || more->empty();
+    length += end == std::string_view::npos ? more->size() : end + 1;
+  }
+  return std::string_view(text_).substr(at_ + offset, std::min(length, bytes_max));
+}
+
+absl::Status TextInput::SkipByteOrderMarks() {
+  for (;; Skip(kUtf8Mark.size())) {
+    for (size_t i = 0; i < kUtf8Mark.size(); ++i) {
+      const absl::StatusOr<std::string_view> text = Peek(i);
+      if (!text.ok() || !text->starts_with(kUtf8Mark[i])) return text.status();
+    }
+  }
+}
+
+absl::StatusOr<std::string> TextInput::NextPiece(size_t bytes_max) {
+  const absl::StatusOr<std::string_view> line = PeekLine(0, bytes_max);
+  if (!line.ok()) return line.status();
+  std::string piece(*line);
+  Skip(piece.size());
+  if (old_ends_ && piece.ends_with('\r')) piece.back() = '\n';
+  return piece;
 }
 
 absl::StatusOr<std::string> TextInput::NextLine() {

@@ -29,6 +29,8 @@ class TextInput {
   // mark), or has an encoding that is not known; DATA_LOSS when reading it fails.
   static absl::StatusOr<std::unique_ptr<TextInput>> Open(std::string name, std::unique_ptr<ByteSource> source,
                                                          const std::string& encoding);
+  // Reads `text` as it is, without looking for an encoding or compression.
+  static std::unique_ptr<TextInput> OfText(std::string text);
   TextInput(const TextInput&) = delete;
   TextInput& operator=(const TextInput&) = delete;
   ~TextInput();
@@ -41,6 +43,19 @@ class TextInput {
   absl::StatusOr<std::string> NextLine();
   // The same, but at most so many bytes of it: for text that is all in one line.
   absl::StatusOr<std::string> NextPiece(size_t bytes_max);
+
+  // For readers that must look ahead. Offsets count bytes from the first one that was not yet consumed, and
+  // all text up to an offset stays in memory. A view is valid until the next call. Line endings are
+  // unchanged.
+  //
+  // Returns the text from `offset` on that has arrived: at least one byte, unless the text ends there.
+  absl::StatusOr<std::string_view> Peek(size_t offset);
+  // Returns the line that begins at `offset`, or its first `bytes_max` bytes.
+  absl::StatusOr<std::string_view> PeekLine(size_t offset, size_t bytes_max);
+  // Consumes bytes that a peek has returned.
+  void Skip(size_t bytes) { at_ += bytes; }
+  // Consumes the byte order mark that each of several joined files may begin with.
+  absl::Status SkipByteOrderMarks();
 
   // Of the file as it lies on the disk: how far it was given out, more or less, and how long it is; 0 where
   // that is not known.
@@ -64,7 +79,7 @@ class TextInput {
   std::string text_;                  // decoded, from `at_` on not yet handed out
   size_t at_ = 0;
   bool ended_ = false;
-  bool old_ends_ = false;  // its lines end with \r alone
+  bool old_ends_ = false;  // its lines end with \r alone, which NextLine and NextPiece turn into \n
   uint64_t bytes_ = 0;
 };
 

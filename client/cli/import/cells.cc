@@ -1,78 +1,156 @@
-// Separators and quotes.
+// A state machine over separators, quotes and line endings.
 #include "client/cli/import/cells.h"
 
 #include <absl/strings/str_cat.h>
 #include <algorithm>
-#include <utility>
+#include <cassert>
 
 #include "client/cli/data/json_text.h"
 
 namespace gyre::cli {
-namespace {
-
-std::string_view WithoutLineEnd(std::string_view line) {
-  return line.substr(0, line.find_last_not_of("\r\n") + 1);
-}
-
-}  // namespace
 
 std::string_view Trimmed(std::string_view cell) {
   cell.remove_prefix(std::min(cell.find_first_not_of(kBlanks), cell.size()));
   return cell.substr(0, cell.find_last_not_of(kBlanks) + 1);
 }
 
-absl::StatusOr<bool> CellParser::Add(std::string_view line, Cells& cells) {
-  absl::StatusOr<bool> whole = Parse(line);
-  if (whole.ok() && !*whole) return false;
-  cells = std::exchange(row_, {});
-  in_quotes_ = false;
-  return whole;
+size_t FilledWidth(const Cells& cells) {
+  size_t width = cells.size();
+  while (width > 0 && Trimmed(cells[width - 1]).empty()) --width;
+  return width;
 }
 
-absl::StatusOr<bool> CellParser::Parse(std::string_view line) {
-  for (std::string_view rest = line;; rest.remove_prefix(1)) {
-    if (!in_quotes_) {
-      if (row_.size() == kCellsMax)
-        return absl::OutOfRangeError(absl::StrCat("has more than ", kCellsMax, " cells"));
-      row_.emplace_back();
-      SkipPadding(rest);
-      in_quotes_ = style_.quotes && rest.starts_with('"');
-      if (in_quotes_) rest.remove_prefix(1);
-    }
-    if (in_quotes_) {
-      if (!TakeQuoted(rest)) return false;
-      SkipPadding(rest);
-    } else {
-      std::string_view cell = WithoutLineEnd(rest);
-      cell = cell.substr(0, cell.find(style_.separator));
-      rest.remove_prefix(cell.size());
-      if (cell.find('\r') != cell.npos)
-        return absl::InvalidArgumentError("has a carriage return in a cell without quotes");
-      row_.back() = style_.padded ? cell.substr(0, cell.find_last_not_of(' ') + 1) : cell;
-    }
-    if (WithoutLineEnd(rest).empty()) return true;
-    if (rest.front() != style_.separator)
-      return absl::InvalidArgumentError("has a quote where none can be: in a quoted cell it is written \"\"");
+absl::Status Record::Check() const {
+  if (valid()) return absl::OkStatus();
+  if (open_quote || (stray_quote && lines > 1))
+    return absl::InvalidArgumentError("has a quote that is not closed");
+  if (stray_quote)
+    return absl::InvalidArgumentError("has a quote where none can be: in a quoted cell it is written \"\"");
+  if (too_long()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("is longer than ", kRecordBytesMax >> 20, " MiB, which is the limit for a row"));
+  }
+  if (stray_cr) return absl::InvalidArgumentError("has a carriage return in a cell without quotes");
+  return absl::InvalidArgumentError(absl::StrCat("has more than ", kCellsMax, " cells"));
+}
+
+size_t CellParser::Add(std::string_view text) {
+  assert(!done());
+  if (text.empty()) End();
+  std::string_view rest = text;
+  while (!rest.empty() && !done()) Step(rest);
+  record_.bytes += text.size() - rest.size();
+  return text.size() - rest.size();
+}
+
+void CellParser::Step(std::string_view& text) {
+  const char next = text.front();
+  const bool is_padding = style_.padded && next == ' ';
+  switch (state_) {
+    case State::kBeforeCell:
+      if (is_padding) return text.remove_prefix(1);
+      BeginCell();
+      state_ = style_.quotes && next == '"' ? State::kQuoted : State::kPlain;
+      return text.remove_prefix(state_ == State::kQuoted ? 1 : 0);
+    case State::kPlain:
+      return ReadPlain(text);
+    case State::kQuoted:
+      return ReadQuoted(text);
+    case State::kAtQuote:  // It closes the cell, unless it is doubled.
+      state_ = next == '"' ? State::kQuoted : State::kAfterCell;
+      if (next != '"') return;
+      Append("\"");
+      return text.remove_prefix(1);
+    case State::kAfterCell:
+      return is_padding ? text.remove_prefix(1) : ReadDelimiter(text);
+    case State::kAfterCr:
+      return ReadAfterCr(text);
+    case State::kDone:
+      return;
   }
 }
 
-// Up to and including the quote that closes the cell. False: the line has none.
-bool CellParser::TakeQuoted(std::string_view& rest) {
-  for (;;) {
-    const size_t quote = rest.find('"');
-    row_.back().append(rest.substr(0, quote));
-    if (quote == rest.npos) return false;
-    rest.remove_prefix(quote + 1);
-    if (!rest.starts_with('"')) break;
-    row_.back() += '"';
-    rest.remove_prefix(1);
-  }
-  in_quotes_ = false;
-  return true;
+void CellParser::BeginCell() {
+  constexpr size_t kUsualCells = 8;
+  if (record_.cells.empty()) record_.cells.reserve(kUsualCells);
+  record_.too_many_cells = record_.cells.size() == kCellsMax;
+  if (!record_.too_many_cells) record_.cells.emplace_back();
 }
 
-void CellParser::SkipPadding(std::string_view& rest) const {
-  while (style_.padded && rest.starts_with(' ')) rest.remove_prefix(1);
+void CellParser::Append(std::string_view text) {
+  if (!record_.too_many_cells && !record_.too_long()) record_.cells.back().append(text);
+}
+
+void CellParser::EndPlainCell() {
+  std::string& cell = record_.cells.back();
+  if (style_.padded) cell.resize(cell.find_last_not_of(' ') + 1);
+  state_ = State::kAfterCell;
+}
+
+void CellParser::ReadPlain(std::string_view& text) {
+  const auto ends_cell = [this](char c) { return c == style_.separator || c == '\n' || c == '\r'; };
+  const std::string_view part(text.begin(), std::ranges::find_if(text, ends_cell));
+  if (part.find('"') != part.npos) record_.has_bare_quote = true;
+  Append(part);
+  text.remove_prefix(part.size());
+  if (!text.empty()) EndPlainCell();
+}
+
+void CellParser::ReadQuoted(std::string_view& text) {
+  const std::string_view part = text.substr(0, text.find('"'));
+  record_.lines += std::ranges::count(part, '\n') + (style_.cr_ends ? std::ranges::count(part, '\r') : 0);
+  Append(part);
+  if (part.size() < text.size()) state_ = State::kAtQuote;
+  text.remove_prefix(std::min(part.size() + 1, text.size()));
+}
+
+void CellParser::ReadDelimiter(std::string_view& text) {
+  const char next = text.front();
+  if (next != style_.separator && next != '\n' && next != '\r') {
+    record_.stray_quote = true;
+    state_ = State::kPlain;
+    return;
+  }
+  state_ = next == '\n' ? State::kDone : next == '\r' ? State::kAfterCr : State::kBeforeCell;
+  text.remove_prefix(1);
+}
+
+// A program that writes CRLF through a Windows text stream ends its lines with \r\r\n.
+void CellParser::ReadAfterCr(std::string_view& text) {
+  if (text.front() == '\n') {
+    state_ = State::kDone;
+    text.remove_prefix(1);
+  } else if (style_.cr_ends) {
+    state_ = State::kDone;
+  } else if (text.front() == '\r') {
+    text.remove_prefix(1);
+  } else {
+    record_.stray_cr = true;
+    state_ = State::kPlain;
+  }
+}
+
+void CellParser::End() {
+  if (state_ == State::kBeforeCell) BeginCell();
+  if (state_ == State::kPlain) EndPlainCell();
+  record_.open_quote = state_ == State::kQuoted;
+  state_ = State::kDone;
+}
+
+Record ParseRecord(std::string_view text, CellStyle style) {
+  CellParser parser(style);
+  while (!parser.done()) text.remove_prefix(parser.Add(text));
+  return std::move(parser).Take();
+}
+
+absl::StatusOr<Record> PeekRecord(TextInput& input, size_t offset, CellStyle style) {
+  CellParser parser(style);
+  while (!parser.done() && !parser.record().too_long()) {
+    const absl::StatusOr<std::string_view> text = input.Peek(offset + parser.record().bytes);
+    if (!text.ok()) return text.status();
+    parser.Add(*text);
+  }
+  return std::move(parser).Take();
 }
 
 }  // namespace gyre::cli

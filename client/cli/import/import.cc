@@ -33,6 +33,10 @@ Json TextJson(const Row& row) {
   if (!row.form.key_template.empty()) json["key_template"] = row.form.key_template;
   if (!row.form.value.empty()) json["value_field"] = row.form.value;
   if (!row.form.base64.empty()) json["base64"] = absl::StrJoin(row.form.base64, ",");
+  if (row.header.empty()) return json;
+  if (row.form.separator != '\0') json["separator"] = std::string(1, row.form.separator);
+  if (row.form.no_quotes) json["no_quotes"] = true;
+  if (row.form.value_is_implied) json["value_implied"] = true;
   return json;
 }
 

@@ -31,12 +31,16 @@ absl::Status CheckSizes(const Row& row) {
   return absl::OkStatus();
 }
 
+std::string ToText(const LineTally& tally) {
+  return absl::StrCat(tally.rows, ", first in line ", tally.first_line);
+}
+
 }  // namespace
 
 void ImportRemarks::SawKey(const Row& row) {
-  if (row.key_has_spaces) with_spaces_.Add(row);
+  if (row.key_has_spaces) with_spaces_.Add(row.line);
   const uint64_t hash = TokenOf(row.key).value;
-  if (keys_.contains(hash)) return repeated_.Add(row);
+  if (keys_.contains(hash)) return repeated_.Add(row.line);
   keys_forgotten_ = keys_.size() == kKeysRemembered;
   if (!keys_forgotten_) keys_.insert(hash);
 }
@@ -52,41 +56,52 @@ void ImportRemarks::Saw(const Row& row) {
 }
 
 void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm& form) const {
-  const Rows::Skipped skipped = rows.skipped();
-  if (skipped.title_lines > 0)
-    session.Note(absl::StrCat("lines above the header that were skipped as a title: ", skipped.title_lines));
-  if (skipped.headers > 0)
-    session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", skipped.headers));
-  if (skipped.maybe_rows > 0)
+  const Rows::Oddities odd = rows.oddities();
+  if (odd.title_lines > 0)
+    session.Note(absl::StrCat("lines above the header that were skipped as a title: ", odd.title_lines));
+  if (odd.headers > 0)
+    session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", odd.headers));
+  if (odd.maybe_rows > 0)
     session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
-                              skipped.maybe_rows, "; use --no-quotes to treat them as rows"));
-  if (skipped.empty_columns > 0)
+                              odd.maybe_rows, "; use --no-quotes to treat them as rows"));
+  if (odd.ordinary_quotes.rows > 0)
+    session.Warn(absl::StrCat("rows with a quote that is not properly closed, and was kept as a character: ",
+                              ToText(odd.ordinary_quotes),
+                              "; if the file does not quote its cells, use --no-quotes"));
+  if (odd.backslashes.rows > 0)
+    session.Warn(
+        absl::StrCat("rows with a backslash that looks like an escape, and was kept as a character: ",
+                     ToText(odd.backslashes), "; export the table as standard CSV, or as JSON"));
+  if (odd.wider_rows.rows > 0)
+    session.Warn(
+        absl::StrCat("rows that fill an unnamed last column, so that their values have more fields: ",
+                     ToText(odd.wider_rows), "; name all columns to give every value the same fields"));
+  if (odd.has_spare_columns && odd.wider_rows.rows == 0)
     session.Note(
         "the first rows end with a separator, which was ignored; if a column follows it, name all columns "
         "with --columns");
-  if (skipped.header_of_numbers)
+  if (odd.header_of_numbers)
     session.Note("a line of numbers was treated as the header; use --no-header to treat it as a row");
   if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
   if (repeated_.rows > 0)
     session.Note(absl::StrCat("rows whose key was seen before, and which replace the earlier row: ",
-                              keys_forgotten_ ? "at least " : "", repeated_.rows, ", first in line ",
-                              repeated_.first_line));
+                              keys_forgotten_ ? "at least " : "", ToText(repeated_)));
   if (expiry_left_out_)
     session.Note(
         "the field expires_at has set no expiry; it does so only in lines as export writes them, read "
         "without options for fields");
   if (form.base64.empty() && all_base64_ && any_padded_) {
     session.Note("the values look like base64, and are stored as they are; --base64 " +
-                 (form.value.empty() ? "value" : form.value) + " decodes them");
+                 AsShellWord(form.value.empty() ? "value" : form.value) + " decodes them");
   }
 }
 
 Json ImportRemarks::AsJson(const Rows& rows) const {
-  const Rows::Skipped skipped = rows.skipped();
+  const Rows::Oddities odd = rows.oddities();
   Json json = Json::object();
-  if (const uint64_t lines = skipped.title_lines + skipped.headers + skipped.maybe_rows; lines > 0)
+  if (const uint64_t lines = odd.title_lines + odd.headers + odd.maybe_rows; lines > 0)
     json["skipped_lines"] = lines;
-  if (skipped.header_of_numbers) json["header_of_numbers"] = true;
+  if (odd.header_of_numbers) json["header_of_numbers"] = true;
   if (with_spaces_.rows > 0) json["keys_with_spaces"] = with_spaces_.rows;
   if (repeated_.rows > 0) json["repeated_keys"] = repeated_.rows;
   if (expiry_left_out_) json["expiry_left_out"] = true;

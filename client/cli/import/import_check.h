@@ -21,19 +21,12 @@ class ImportRemarks {
  private:
   static constexpr size_t kKeysRemembered = 900'000;  // they take 9 MiB
 
-  struct Tally {
-    uint64_t rows = 0;
-    uint64_t first_line = 0;
-    void Add(const Row& row) {
-      if (rows++ == 0) first_line = row.line;
-    }
-  };
   void SawKey(const Row& row);
 
   absl::flat_hash_set<uint64_t> keys_;  // hashes of the first ones
   bool keys_forgotten_ = false;
-  Tally repeated_;
-  Tally with_spaces_;
+  LineTally repeated_;
+  LineTally with_spaces_;
   uint64_t rows_ = 0;
   // Of the first rows: whether values look like base64, as those of `consul kv export`.
   bool all_base64_ = true;

@@ -1,7 +1,6 @@
 // Rows out of JSON: a line each, or objects that end where they end.
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
-#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <utility>
 
@@ -15,8 +14,13 @@ namespace {
 constexpr size_t kPieceBytes = size_t{64} << 10;
 
 absl::Status Wrong(const std::string& what) { return absl::InvalidArgumentError(what); }
+// Ends the import, because the next object cannot be found.
 absl::Status At(uint64_t line, const std::string& what) {
-  return Wrong(absl::StrCat("line ", line, " ", what));
+  return Wrong(absl::StrCat("line ", line, " ", what, "; correct that, and import the file again"));
+}
+absl::Status TooLong() {
+  return Wrong(
+      absl::StrCat("is longer than ", TextInput::kLineBytesMax >> 20, " MiB, which is the limit for a row"));
 }
 
 std::string_view TrimEnd(std::string_view text) { return text.substr(0, text.find_last_not_of(kBlanks) + 1); }
@@ -26,8 +30,11 @@ absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember
                                                     const std::string& name) {
   absl::StatusOr<std::optional<std::string>> text = TakeBytes(members, name);
   if (text.ok() || std::ranges::find(members, name, &JsonMember::name) == members.end()) return text;
-  return Wrong(absl::StrCat(std::string(text.status().message()), ": --", name, "-field ", name,
-                            " takes it as it is"));
+  // --key-field alone would store the other fields as an object.
+  const bool has_value = std::ranges::find(members, "value", &JsonMember::name) != members.end();
+  return Wrong(absl::StrCat(std::string(text.status().message()), ": ",
+                            name == "key" ? "--key-field key " : "", has_value ? "--value-field value " : "",
+                            "takes it as it is"));
 }
 
 absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members) {
@@ -82,21 +89,26 @@ void ReadAgain(const std::vector<JsonMember>& members, Row& row) {
   const auto take = [&](const char* name) {
     return TakeBytes(members, name).value_or(std::nullopt).value_or("");
   };
+  const auto is_set = [&](const char* name) {
+    const auto member = std::ranges::find(members, name, &JsonMember::name);
+    return member != members.end() && member->value == "true";
+  };
+  const std::string separator = take("separator");
   const RowForm form = {.key = take("key_field"),
                         .value = take("value_field"),
                         .base64 = SplitList(take("base64")),
-                        .key_template = take("key_template")};
+                        .key_template = take("key_template"),
+                        .separator = separator.size() == 1 && kSeparators.find(separator) != kSeparators.npos
+                                         ? separator.front()
+                                         : '\0',
+                        .no_quotes = is_set("no_quotes"),
+                        .value_is_implied = is_set("value_implied")};
   row.status = form.Check();
   if (!row.status.ok()) return;
   const std::string header = take("header");
   const uint64_t line = row.line;
   if (header.empty()) return Read(take("text"), form, row);
-  const auto rows = TableRows(nullptr, form, {header, take("text")}, 1);
-  row.status = rows.status();
-  if (!rows.ok()) return;
-  Row more;
-  if (!(*rows)->Next(row).value_or(false)) row.status = Wrong("has an empty \"text\"");
-  if ((*rows)->Next(more).value_or(false)) row.status = Wrong("has several rows in its \"text\"");
+  row = ReadTableRow(header, take("text"), form);
   row.line = line;
 }
 
@@ -114,7 +126,8 @@ absl::Status TakeObject(std::string_view text, const RowForm& form, Row& row) {
 bool IsRejected(std::string_view text, const RowForm& form) {
   if (!form.IsExport() || !text.starts_with("{\"text") || !CheckJson(text).ok()) return false;
   const std::vector<JsonMember> members = MembersOf(text);
-  return std::ranges::find(members, "error", &JsonMember::name) != members.end();
+  const auto has = [&](const char* name) { return std::ranges::count(members, name, &JsonMember::name) > 0; };
+  return has("error") && !has("key");
 }
 
 void Read(std::string_view text, const RowForm& form, Row& row) {
@@ -134,14 +147,16 @@ void Read(std::string_view text, const RowForm& form, Row& row) {
 // A wrong line costs that line.
 class LineRows final : public Rows {
  public:
-  LineRows(TextInput& input, RowForm form, Lines ahead, uint64_t number)
-      : input_(input), form_(std::move(form)), ahead_(std::move(ahead)), number_(number) {}
+  LineRows(TextInput& input, RowForm form, uint64_t number)
+      : input_(input), form_(std::move(form)), number_(number) {}
 
   absl::StatusOr<bool> Next(Row& row) override {
     for (;; ++number_) {
-      absl::StatusOr<std::string> line = NextLine();
+      absl::StatusOr<std::string> line = input_.NextPiece(TextInput::kLineBytesMax);
       if (!line.ok()) return line.status();
       if (line->empty()) return false;
+      if (line->size() == TextInput::kLineBytesMax && !line->ends_with('\n')) return SkipLongLine(row);
+      DropByteOrderMark(*line);
       const size_t begin = line->find_first_not_of(kBlanks);
       if (begin == std::string::npos) continue;
       row = Row{.line = number_++};
@@ -154,24 +169,25 @@ class LineRows final : public Rows {
   bool is_json() const override { return true; }
 
  private:
-  absl::StatusOr<std::string> NextLine() {
-    if (ahead_.empty()) return input_.NextLine();
-    std::string line = std::move(ahead_.front());
-    ahead_.pop_front();
-    return line;
+  absl::StatusOr<bool> SkipLongLine(Row& row) {
+    row = Row{.line = number_++, .status = TooLong()};
+    for (;;) {
+      const absl::StatusOr<std::string> piece = input_.NextPiece(kPieceBytes);
+      if (!piece.ok()) return piece.status();
+      if (piece->empty() || piece->ends_with('\n')) return true;
+    }
   }
 
   TextInput& input_;
   const RowForm form_;
-  Lines ahead_;
   uint64_t number_;  // of the next line
 };
 
 // Objects laid out over several lines, or the elements of an array, or both one after another.
 class Objects final : public Rows {
  public:
-  Objects(TextInput& input, RowForm form, std::string first, uint64_t number)
-      : input_(input), form_(std::move(form)), piece_(std::move(first)), line_(number) {}
+  Objects(TextInput& input, RowForm form, uint64_t number)
+      : input_(input), form_(std::move(form)), line_(number) {}
 
   absl::StatusOr<bool> Next(Row& row) override {
     for (;;) {
@@ -182,6 +198,8 @@ class Objects final : public Rows {
         return false;
       }
       if (c == ' ' || c == '\t' || c == '\r' || c == '\n') continue;
+      if (c == kByteOrderMark[0] && !in_array_ && Take() == kByteOrderMark[1] && Take() == kByteOrderMark[2])
+        continue;  // Another file begins.
       const bool wants_comma = in_array_ && after_element_;
       if (c == '{' && !wants_comma) return Object(row);
       if (c == '[' && !in_array_) {
@@ -210,15 +228,15 @@ class Objects final : public Rows {
     for (;;) {
       const int c = Take();
       if (c == kEnd) return status_.ok() ? At(row.line, "begins an object that does not end") : status_;
-      text += static_cast<char>(c);
+      if (text.size() <= TextInput::kLineBytesMax) text += static_cast<char>(c);
       if (end.Take(static_cast<char>(c))) break;
-      if (text.size() > TextInput::kLineBytesMax) {
-        return At(row.line,
-                  absl::StrCat("begins an object longer than ", TextInput::kLineBytesMax >> 20, " MiB"));
-      }
     }
     after_element_ = true;
-    Read(text, form_, row);
+    if (text.size() > TextInput::kLineBytesMax) {
+      row.status = TooLong();
+    } else {
+      Read(text, form_, row);
+    }
     return true;
   }
 
@@ -237,6 +255,7 @@ class Objects final : public Rows {
   }
 
   static constexpr int kEnd = -1;
+  static constexpr int kByteOrderMark[] = {0xef, 0xbb, 0xbf};
 
   TextInput& input_;
   const RowForm form_;
@@ -248,30 +267,11 @@ class Objects final : public Rows {
   bool after_element_ = false;
 };
 
-// Whether a line holds an object from its begin to its end.
-bool IsObject(std::string_view line) {
-  const size_t begin = line.find_first_not_of(kBlanks);
-  JsonEnd end;
-  for (size_t i = begin; i < line.size(); ++i) {
-    if (end.Take(line[i])) return line[begin] == '{';
-  }
-  return false;
-}
-
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Rows>> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number) {
-  // Objects that each have their line tell where the next one begins also when one is wrong.
-  bool by_lines = ahead.size() != 1 || IsObject(ahead.front());
-  // If the first one is the wrong one, the second line shows that. Within an object it would be indented.
-  if (!by_lines && ahead.front().starts_with('{')) {
-    absl::StatusOr<std::string> second = input.NextPiece(TextInput::kLineBytesMax);
-    if (!second.ok()) return second.status();
-    by_lines = second->starts_with('{') && CheckJson(*second).ok();
-    ahead.push_back(*std::move(second));
-  }
-  if (by_lines) return std::make_unique<LineRows>(input, std::move(form), std::move(ahead), number);
-  return std::make_unique<Objects>(input, std::move(form), absl::StrJoin(ahead, ""), number);
+std::unique_ptr<Rows> JsonRows(TextInput& input, RowForm form, JsonLayout layout, uint64_t line) {
+  if (layout == JsonLayout::kLines) return std::make_unique<LineRows>(input, std::move(form), line);
+  return std::make_unique<Objects>(input, std::move(form), line);
 }
 
 }  // namespace gyre::cli

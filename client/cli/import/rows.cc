@@ -1,4 +1,4 @@
-// What a file holds, and which fields of it are keys and values.
+// Which fields of a row are its key and its value.
 #include "client/cli/import/rows.h"
 
 #include <absl/strings/str_cat.h>
@@ -10,8 +10,6 @@
 
 namespace gyre::cli {
 namespace {
-
-constexpr size_t kLinesAhead = 20;  // titles and blank lines often stand above a header
 
 absl::Status WrongRow(const std::string& what) { return absl::InvalidArgumentError(what); }
 
@@ -76,16 +74,6 @@ absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const Key
   return made;
 }
 
-// Whether a line begins an object, or an array of them: a cell may begin with a bracket, too.
-bool BeginsJson(std::string_view line) {
-  const size_t bracket = line.find_first_not_of(kBlanks);
-  if (bracket == line.npos || (line[bracket] != '{' && line[bracket] != '[')) return false;
-  const size_t next = line.find_first_not_of(kBlanks, bracket + 1);
-  if (next == line.npos) return true;
-  return line[bracket] == '{' ? line[next] == '"' || line[next] == '}'
-                              : line[next] == '{' || line[next] == ']';
-}
-
 }  // namespace
 
 KeyTemplate RowForm::Key() const {
@@ -130,45 +118,6 @@ absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row&
   row.values = {{rest + "}"}};
   row.leaves_out_expiry = HasExpiry(fields, nullptr);
   return absl::OkStatus();
-}
-
-absl::StatusOr<std::unique_ptr<Rows>> Rows::Of(TextInput& input, const RowForm& form) {
-  RowForm checked = form;
-  if (form.no_header && form.key.empty()) checked.key = "1";
-  if (form.no_header && form.value.empty()) checked.value = "2";
-  if (absl::Status status = checked.Check(); !status.ok()) return status;
-  Lines ahead;
-  uint64_t first = 1;
-  for (; first <= form.skip_lines; ++first) {
-    const absl::StatusOr<std::string> line = input.NextLine();
-    if (!line.ok()) return line.status();
-    if (line->empty()) return WrongRow(input.name() + " has fewer lines than --skip-lines says");
-  }
-  for (size_t bytes = 0; ahead.size() < kLinesAhead && bytes < TextInput::kLineBytesMax;) {
-    // An array may stand all in one line, however long that is.
-    absl::StatusOr<std::string> line = input.NextPiece(TextInput::kLineBytesMax);
-    if (!line.ok()) return line.status();
-    if (line->empty()) break;
-    if (ahead.empty() && line->find_first_not_of(kBlanks) == std::string::npos) {
-      ++first;
-      continue;
-    }
-    bytes += line->size();
-    ahead.push_back(*std::move(line));
-    if (!form.HasHeader() || !BeginsJson(ahead.back())) continue;
-    // Of JSON lines a wrong one costs that line. What is laid out over several would fail in each of them.
-    const std::string& begin = ahead.back();
-    if (ahead.size() > 1 &&
-        (begin[begin.find_first_not_of(kBlanks)] == '[' || begin.find('"') == begin.npos)) {
-      return WrongRow(input.name() + " has other text above its JSON, which begins in line " +
-                      std::to_string(first + ahead.size() - 1) + ": remove that");
-    }
-    return JsonRows(input, form, std::move(ahead), first);
-  }
-  if (ahead.empty()) return JsonRows(input, form, {}, first);
-  auto table = TableRows(&input, form, std::move(ahead), first);
-  if (!table.ok()) return WrongRow(input.name() + " " + std::string(table.status().message()));
-  return table;
 }
 
 }  // namespace gyre::cli

@@ -5,7 +5,6 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <span>
 #include <string>
@@ -17,6 +16,8 @@
 #include "client/cli/import/key_template.h"
 
 namespace gyre::cli {
+
+inline constexpr std::string_view kSeparators = ",;\t|";
 
 // Which fields of a row make its key and its value. A field is a member of an object, or a column by its
 // name.
@@ -34,6 +35,8 @@ struct RowForm {
   std::vector<std::string> columns = {};
   char separator = '\0';   // of a table; zero: found by trying
   bool no_quotes = false;  // no cell of it is quoted
+  // Nobody chose `value`: it is the second of two columns. A row that fills a third column stores both.
+  bool value_is_implied = false;
 
   // Nothing is named: an object is a line of `gyre export`.
   bool IsExport() const { return key.empty() && key_template.empty() && value.empty() && base64.empty(); }
@@ -61,6 +64,16 @@ struct Row {
   std::string header = {};  // the line that names the columns; empty: it is JSON
 };
 
+// Counts the rows that have some property, for a warning.
+struct LineTally {
+  uint64_t rows = 0;
+  uint64_t first_line = 0;
+
+  void Add(uint64_t line) {
+    if (rows++ == 0) first_line = line;
+  }
+};
+
 class Rows {
  public:
   virtual ~Rows() = default;
@@ -70,19 +83,22 @@ class Rows {
   // What the file was taken for, in a few words.
   virtual std::string what() const = 0;
   virtual bool is_json() const { return false; }
-  // Lines so far that were taken for no rows of their own. People are told, because that may be a mistake.
-  struct Skipped {
+  // What was noticed so far that may have been read wrongly. People are told.
+  struct Oddities {
     uint64_t title_lines = 0;
     uint64_t headers = 0;     // that came again
     uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
     bool header_of_numbers = false;
-    size_t empty_columns = 0;  // at the end of a table without a header
+    bool has_spare_columns = false;  // at the end of a table without a header
+    LineTally wider_rows = {};       // They fill a spare column, so their values have more fields.
+    LineTally ordinary_quotes = {};  // in TSV, at the start of a cell
+    LineTally backslashes = {};      // that look like escapes
   };
-  virtual Skipped skipped() const { return {}; }
+  virtual Oddities oddities() const { return {}; }
 
-  // Finds out what `input` holds: a table unless one of the first lines begins with a bracket.
-  // INVALID_ARGUMENT when there is no such column, and says which there are. REQUIRES: `input` is at its
-  // beginning, and lives as long.
+  // Finds out what `input` holds. It is JSON if a line of JSON comes before the header of a table, or if
+  // there is such a line and no header. INVALID_ARGUMENT when a column is missing, and says which there are.
+  // REQUIRES: `input` is at its beginning, and outlives the result.
   static absl::StatusOr<std::unique_ptr<Rows>> Of(TextInput& input, const RowForm& form);
 };
 
@@ -95,10 +111,13 @@ struct Field {
 // Gives `row` its key and its value.
 absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row);
 
-// What Of chooses from. `ahead` are lines that it read, not empty, of which the first is that of `number`. A
-// table without an input has no others.
-using Lines = std::deque<std::string>;
-absl::StatusOr<std::unique_ptr<Rows>> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number);
-absl::StatusOr<std::unique_ptr<Rows>> TableRows(TextInput* input, RowForm form, Lines ahead, uint64_t number);
+// The readers that Of chooses from. `line` is the number of the input's next line.
+enum class JsonLayout : uint8_t { kLines, kObjects };
+std::unique_ptr<Rows> JsonRows(TextInput& input, RowForm form, JsonLayout layout, uint64_t line);
+struct TableHeader;
+std::unique_ptr<Rows> TableRows(TextInput& input, RowForm form, TableHeader header);
+
+// Reads the one row in `text`, as the rejects file holds it.
+Row ReadTableRow(const std::string& header_text, const std::string& text, RowForm form);
 
 }  // namespace gyre::cli

@@ -6,9 +6,9 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -17,33 +17,7 @@
 namespace gyre::cli {
 namespace {
 
-constexpr std::array kSeparators = {',', ';', '\t', '|'};
 constexpr size_t kColumnsShown = 20;
-
-struct RowAhead {
-  size_t begin = 0;  // places of its lines
-  size_t end = 0;
-  absl::Status status = {};
-  Cells cells = {};  // as a header
-  size_t width = 0;  // with the empty cells at its end; 0: it is no row
-};
-
-std::vector<RowAhead> RowsAhead(const Lines& ahead, CellParser::Style style) {
-  std::vector<RowAhead> rows;
-  for (size_t begin = 0; begin < ahead.size(); begin = rows.back().end) {
-    RowAhead& row = rows.emplace_back(RowAhead{.begin = begin, .end = begin});
-    CellParser parser(style);
-    absl::StatusOr<bool> whole = false;
-    while (whole.ok() && !*whole && row.end < ahead.size()) whole = parser.Add(ahead[row.end++], row.cells);
-    if (whole.value_or(false)) {
-      row.width = row.cells.size();
-      row.cells = AsHeader(std::move(row.cells));
-    } else {  // a title may be anything
-      row = {.begin = begin, .end = begin + 1, .status = whole.status()};
-    }
-  }
-  return rows;
-}
 
 absl::Status WrongColumns(const std::string& what, Cells cells) {
   if (cells.empty())
@@ -56,15 +30,30 @@ absl::Status WrongColumns(const std::string& what, Cells cells) {
       absl::StrJoin(cells, ", "));
 }
 
-// A title has fewer cells than the header.
-absl::Status NoSuchColumn(const Lines& ahead, const std::string& name) {
-  Cells widest;
-  for (const char separator : kSeparators) {
-    for (RowAhead& row : RowsAhead(ahead, {.separator = separator, .padded = true})) {
-      if (absl::IsOutOfRange(row.status))
+// If no reading works, the cause may be a limit.
+absl::Status CheckLimits(const TableStart& start) {
+  for (const Reading& reading : start.readings()) {
+    for (const RecordAhead& ahead : reading.records) {
+      if (ahead.record.too_many_cells)
         return absl::InvalidArgumentError(
             absl::StrCat("has more than ", kCellsMax, " columns, which is the limit"));
-      if (row.cells.size() > std::max<size_t>(widest.size(), 1)) widest = std::move(row.cells);
+    }
+  }
+  const std::vector<RecordAhead>& records = start.readings().front().records;
+  if (records.empty() || !records.front().record.too_long()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("begins with a line longer than ", kRecordBytesMax >> 20,
+                                                 " MiB, which is the limit; add --skip-lines ",
+                                                 records.front().line, " to leave it out"));
+}
+
+// A title has fewer cells than the header.
+absl::Status NoSuchColumn(const TableStart& start, const std::string& name) {
+  if (absl::Status status = CheckLimits(start); !status.ok()) return status;
+  Cells widest;
+  for (const Reading& reading : start.readings()) {
+    for (const RecordAhead& ahead : reading.records) {
+      const bool is_wider = FilledWidth(ahead.record.cells) > std::max<size_t>(widest.size(), 1);
+      if (is_wider && !start.IsWithinRow(ahead.offset)) widest = AsHeader(ahead.record.cells);
     }
   }
   return WrongColumns("has no column \"" + name + "\"", std::move(widest));
@@ -97,130 +86,168 @@ Cells ColumnNames(const Cells& cells, const RowForm& form, Spelling spelling) {
   return names;
 }
 
+// Sets the names of the columns: `names` first, and then spare ones up to `width`.
+void NameColumns(TableHeader& header, Cells names, size_t width) {
+  const size_t named = names.size();
+  header.names = names;
+  names.resize(std::max(width, named));
+  names = Numbered(std::move(names));
+  header.spare_names.assign(names.begin() + static_cast<std::ptrdiff_t>(named), names.end());
+}
+
 // The row above `header` that shows it to be a row of data: one that is as wide, with no blank line between.
 // So many such rows are `borne` as a title.
-const RowAhead* RowOfTheSameTable(const std::vector<RowAhead>& rows, size_t header, size_t borne) {
-  const RowAhead* topmost = nullptr;
+const RecordAhead* RowOfTheSameTable(const std::vector<RecordAhead>& rows, size_t header, size_t borne) {
+  const RecordAhead* topmost = nullptr;
   size_t wide = 0;
   for (size_t i = header; i-- > 0;) {
-    if (rows[i].status.ok() && rows[i].cells.empty()) break;
-    if (rows[i].cells.size() >= rows[header].cells.size() && ++wide > borne) topmost = &rows[i];
+    const size_t width = FilledWidth(rows[i].record.cells);
+    if (rows[i].record.valid() && width == 0) break;
+    if (width >= FilledWidth(rows[header].record.cells) && ++wide > borne) topmost = &rows[i];
   }
   return topmost;
 }
 
-TableHeader HeaderAt(const Lines& ahead, const RowAhead& row, const Cells& names, char separator) {
-  TableHeader header = {
-      .style = {.separator = separator}, .names = names, .written = row.cells, .lines = row.end};
-  for (size_t i = 0; i < row.end; ++i) {
-    if (i >= row.begin) header.text += ahead[i];
-    if (i < row.begin && ahead[i].find_first_not_of(std::string(" \r\n") + separator) != std::string::npos)
-      ++header.title_lines;
+TableHeader HeaderAt(const TableStart& start, const Reading& reading, size_t at, const Cells& names) {
+  const RecordAhead& row = reading.records[at];
+  TableHeader header = {.style = reading.style,
+                        .written = AsHeader(row.record.cells),
+                        .text = std::string(start.TextOf(row)),
+                        .offset = row.offset,
+                        .end = row.end(),
+                        .line = row.line + row.record.lines};
+  NameColumns(header, names, row.record.cells.size());
+  for (const RecordAhead& title : std::span(reading.records).first(at)) {
+    if (!title.record.valid() || FilledWidth(title.record.cells) > 0)
+      header.title_lines += title.record.lines;
   }
-  Cells cells;
-  CellParser({.separator = separator}).Add(header.text, cells).IgnoreError();
+  // A space after each separator of the header shows that spaces are padding.
+  header.style.padded = false;
+  const Cells cells = ParseRecord(header.text, header.style).cells;
   header.style.padded =
       cells.size() > 1 && std::all_of(cells.begin() + 1, cells.end(),
                                       [](const std::string& cell) { return cell.starts_with(' '); });
   return header;
 }
 
-std::string SeparatorsOf(const RowForm& form) {
-  return form.separator != '\0' ? std::string(1, form.separator)
-                                : std::string(kSeparators.begin(), kSeparators.end());
-}
-
-// The first line that names the key's column, with any separator.
-absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, const RowForm& form,
-                                          Spelling spelling) {
+// The first record that names the key's column, with any separator.
+absl::StatusOr<TableHeader> WrittenHeader(const TableStart& start, const RowForm& form, Spelling spelling) {
   const KeyTemplate key = form.Key();
   const std::string& name = key.parts.front().field;
-  std::vector<RowAhead> rows;
+  const Reading* found = nullptr;
   size_t at = 0;
-  char found_with = '\0';
-  for (const char separator : SeparatorsOf(form)) {
-    std::vector<RowAhead> tried = RowsAhead(ahead, {.separator = separator, .padded = true});
-    const auto row = std::ranges::find_if(tried, [&](const RowAhead& each) {
-      return HasColumn(ColumnNames(each.cells, form, spelling), name);
+  for (const Reading& reading : start.readings()) {
+    const auto row = std::ranges::find_if(reading.records, [&](const RecordAhead& each) {
+      return HasColumn(ColumnNames(AsHeader(each.record.cells), form, spelling), name) &&
+             !start.IsWithinRow(each.offset);
     });
-    if (row == tried.end() || (found_with != '\0' && row->begin >= rows[at].begin)) continue;
-    at = static_cast<size_t>(row - tried.begin());
-    rows = std::move(tried);
-    found_with = separator;
+    if (row == reading.records.end() || (found != nullptr && row->offset >= found->records[at].offset))
+      continue;
+    at = static_cast<size_t>(row - reading.records.begin());
+    found = &reading;
   }
-  if (found_with == '\0') return NoSuchColumn(ahead, name);
+  if (found == nullptr) return NoSuchColumn(start, name);
   // A row of data may hold one name by chance, but hardly two.
-  const Cells names = ColumnNames(rows[at].cells, form, spelling);
-  const Cells& cells = spelling == Spelling::kExact ? rows[at].cells : names;
+  const Cells written = AsHeader(found->records[at].record.cells);
+  const Cells names = ColumnNames(written, form, spelling);
+  const Cells& cells = spelling == Spelling::kExact ? written : names;
   const bool has_two = key.parts.size() > 1 ? HasColumn(cells, key.parts[1].field)
                                             : !form.TakesAll() && HasColumn(cells, form.ValueName());
-  const RowAhead* const above = RowOfTheSameTable(rows, at, has_two ? 1 : 0);
-  if (above == nullptr) return HeaderAt(ahead, rows[at], names, found_with);
-  const uint64_t line = first + rows[at].begin;
-  return WrongColumns(
-      absl::StrCat("has no column \"", name, "\" in line ", first + above->begin, ". Line ", line,
-                   " holds that word; if it is the header, say --skip-lines ", line - 1),
-      above->cells);
+  const RecordAhead* const above = RowOfTheSameTable(found->records, at, has_two ? 1 : 0);
+  if (above == nullptr) return HeaderAt(start, *found, at, names);
+  const uint64_t line = found->records[at].line;
+  return WrongColumns(absl::StrCat("has no column \"", name, "\" in line ", above->line, ". Line ", line,
+                                   " holds that word; if it is the header, say --skip-lines ", line - 1),
+                      AsHeader(above->record.cells));
 }
 
-// How many columns a table without names has. Many programs end each row with a separator, so columns at the
-// end do not count if all `rows` leave them empty and `form` does not ask for them. REQUIRES: there is a row.
-size_t ColumnsInUse(const std::vector<RowAhead>& rows, const RowForm& form) {
+// How well a reading explains a table without a header.
+struct Fit {
+  size_t columns = 0;
+  size_t width = 0;  // including spare columns
+  size_t misfits = 0;
+  bool is_valid = true;  // CSV by RFC 4180, or TSV
+
+  // The lower, the better.
+  std::pair<size_t, bool> rank() const { return {misfits, !is_valid}; }
+};
+
+// How many columns a table without names has. Columns at the end are spare if all `rows` leave them empty and
+// `form` does not ask for them.
+size_t ColumnsInUse(const std::vector<RecordAhead>& rows, size_t width, const RowForm& form) {
+  if (!form.value.empty() && form.value != "*") return width;  // Other columns do not change that value.
   size_t filled = 2;
-  for (const RowAhead& row : rows) filled = std::max(filled, row.cells.size());
-  size_t columns = rows.front().width;
-  if (!form.value.empty() && form.value != "*") return columns;  // Other columns do not change that value.
+  for (const RecordAhead& row : rows) filled = std::max(filled, FilledWidth(row.record.cells));
   const KeyTemplate key = form.Key();
-  while (columns > filled && !key.Has(std::to_string(columns))) --columns;
-  return columns;
+  while (width > filled && !key.Has(std::to_string(width))) --width;
+  return width;
 }
 
-// With the separator that gives the most lines as many cells as there are columns, or as the first line has.
-absl::StatusOr<TableHeader> GivenHeader(const Lines& ahead, RowForm& form) {
-  for (const char separator : kSeparators) {
-    if (ahead.front().substr(0, ahead.front().find_first_of("\r\n")) == std::string("sep=") + separator)
-      return absl::InvalidArgumentError(
-          "begins with Excel's sep= line, which is not a row; add --skip-lines 1");
+// Returns nothing if no row has at least two cells, and as many as there are columns.
+std::optional<Fit> FitOf(const Reading& reading, const RowForm& form) {
+  const auto first =
+      std::ranges::find_if(reading.records, [](const RecordAhead& row) { return row.record.valid(); });
+  if (first == reading.records.end()) return std::nullopt;
+  Fit fit = {.columns = form.columns.size(), .width = form.columns.size()};
+  if (form.columns.empty()) {
+    fit.width = first->record.cells.size();
+    fit.columns = ColumnsInUse(reading.records, fit.width, form);
   }
-  TableHeader header;
-  std::pair<size_t, size_t> best;  // such lines, and their cells
+  bool any_fits = false;
+  for (const RecordAhead& row : reading.records) {
+    const size_t filled = FilledWidth(row.record.cells);
+    const bool fits = filled <= fit.columns && fit.columns <= row.record.cells.size();
+    any_fits = any_fits || fits;
+    if (!fits && (filled > 0 || !row.record.valid())) ++fit.misfits;
+    if (row.record.has_bare_quote && reading.style.quotes && reading.style.separator != '\t')
+      fit.is_valid = false;
+  }
+  fit.is_valid = fit.is_valid && fit.misfits == 0;
+  return any_fits && fit.columns > 1 ? std::optional(fit) : std::nullopt;
+}
+
+// The reading that fits best. A tie is refused, because a wrong choice would store wrong keys.
+absl::StatusOr<std::pair<CellStyle, Fit>> BestReading(const TableStart& start, const RowForm& form) {
+  std::optional<std::pair<CellStyle, Fit>> best;
   bool is_tied = false;
-  for (const char separator : SeparatorsOf(form)) {
-    std::vector<RowAhead> rows;
-    for (RowAhead& row : RowsAhead(ahead, {.separator = separator, .quotes = !form.no_quotes})) {
-      if (absl::IsOutOfRange(row.status)) return NoSuchColumn(ahead, "");
-      if (row.width > 0) rows.push_back(std::move(row));
-    }
-    if (rows.empty()) continue;
-    const size_t width = form.columns.empty() ? ColumnsInUse(rows, form) : form.columns.size();
-    const auto fits = [width](const RowAhead& row) {
-      return row.cells.size() <= width && width <= row.width;
-    };
-    const size_t lines = width > 1 ? std::ranges::count_if(rows, fits) : 0;
-    if (lines == 0 || lines < best.first) continue;
-    is_tied = lines == best.first;
-    best = {lines, width};
-    header.style.separator = separator;
-    header.empty_columns = form.columns.empty() ? rows.front().width - width : 0;
+  for (const Reading& reading : start.readings()) {
+    const std::optional<Fit> fit = FitOf(reading, form);
+    if (!fit || (best && fit->rank() > best->second.rank())) continue;
+    is_tied = best && fit->rank() == best->second.rank();
+    best = {reading.style, *fit};
   }
   if (is_tied)
     return absl::InvalidArgumentError(
         "can be read with more than one separator; --separator says which it is");
-  if (best.first == 0) {
+  if (best) return *best;
+  if (absl::Status status = CheckLimits(start); !status.ok()) return status;
+  return absl::InvalidArgumentError(
+      form.columns.empty() ? "has no separator in its first line: a comma, a semicolon, a tab or |"
+                           : absl::StrCat("has no row of ", form.columns.size(),
+                                          " cells, as --columns names them, in its first lines"));
+}
+
+absl::StatusOr<TableHeader> GivenHeader(const TableStart& start, RowForm& form) {
+  const std::string_view first_line = start.text().substr(0, start.text().find_first_of("\r\n"));
+  if (first_line.size() == 5 && first_line.starts_with("sep=") &&
+      kSeparators.find(first_line[4]) != kSeparators.npos)
     return absl::InvalidArgumentError(
-        form.columns.empty() ? "has no separator in its first line: a comma, a semicolon, a tab or |"
-                             : absl::StrCat("has no row of ", form.columns.size(),
-                                            " cells, as --columns names them, in its first lines"));
-  }
-  header.written = form.columns;
-  header.names = Numbered(form.columns.empty() ? Cells(best.second) : form.columns);
-  for (const std::string& name : header.names) {
-    if (!header.text.empty()) header.text += header.style.separator;
+        "begins with Excel's sep= line, which is not a row; add --skip-lines 1");
+  const absl::StatusOr<std::pair<CellStyle, Fit>> best = BestReading(start, form);
+  if (!best.ok()) return best.status();
+  const auto& [style, fit] = *best;
+  TableHeader header = {
+      .style = style, .written = form.columns, .line = start.readings().front().records.front().line};
+  NameColumns(header, Numbered(form.columns.empty() ? Cells(fit.columns) : form.columns), fit.width);
+  for (const std::string& name : form.columns.empty() ? header.names : form.columns) {
+    if (!header.text.empty()) header.text += style.separator;
     header.text += '"' + absl::StrReplaceAll(name, {{"\"", "\"\""}}) + '"';
   }
+  header.text.append(header.spare_names.size(), style.separator);
   if (form.columns.empty() && form.key.empty() && form.key_template.empty()) {
     form.key = "1";
-    if (form.value.empty() && header.names.size() == 2) form.value = "2";
+    form.value_is_implied = form.value.empty() && header.names.size() == 2;
+    if (form.value_is_implied) form.value = "2";
   }
   return header;
 }
@@ -254,7 +281,7 @@ Cells AsHeader(Cells cells) {
   return cells;
 }
 
-absl::Status CheckHeaderIsNoRow(TableHeader& header, uint64_t first, const RowForm& form) {
+absl::Status CheckHeaderIsNoRow(TableHeader& header, const RowForm& form) {
   const std::string name = form.Key().parts.front().field;
   const Cells numbers = Numbered(Cells(header.written.size()));
   if (!form.HasHeader() || !HasColumn(numbers, name) || !HasColumn(header.written, name))
@@ -264,18 +291,18 @@ absl::Status CheckHeaderIsNoRow(TableHeader& header, uint64_t first, const RowFo
     return cell.empty() || cell == "0" || HasColumn(numbers, cell);
   });
   if (header.of_numbers) return absl::OkStatus();
-  const uint64_t line = first + header.lines - 1;
+  const uint64_t line = header.line - 1;
   return absl::InvalidArgumentError(absl::StrCat(
       "has \"", name, "\" in line ", line, ", which looks like a row and not like a header. If column ", name,
       " is the key, say --no-header. If that line is the header, say --skip-lines ", line, " and --columns"));
 }
 
-absl::StatusOr<TableHeader> FindHeader(const Lines& ahead, uint64_t first, RowForm& form) {
+absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form) {
   absl::StatusOr<TableHeader> header =
-      form.HasHeader() ? WrittenHeader(ahead, first, form, Spelling::kExact) : GivenHeader(ahead, form);
+      form.HasHeader() ? WrittenHeader(start, form, Spelling::kExact) : GivenHeader(start, form);
   // The exact spelling goes first, so that a title "Key" does not hide the header below it.
   if (form.HasHeader() && (!header.ok() || !CheckColumns(*header, form).ok()))
-    header = WrittenHeader(ahead, first, form, Spelling::kAnyCase);
+    header = WrittenHeader(start, form, Spelling::kAnyCase);
   if (!header.ok()) return header;
   header->style.quotes = !form.no_quotes;
   if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;

@@ -1,12 +1,14 @@
-// The columns of a table, as its first lines show them.
+// The separator and the columns of a table, as its first records show them.
 #pragma once
 
 #include <absl/status/statusor.h>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 #include "client/cli/import/cells.h"
 #include "client/cli/import/rows.h"
+#include "client/cli/import/table_start.h"
 
 namespace gyre::cli {
 
@@ -14,23 +16,27 @@ inline constexpr char kNotUtf8[] =
     "is not UTF-8: if it is Latin-1 or was saved on Windows, add --encoding WINDOWS-1252";
 
 struct TableHeader {
-  CellParser::Style style;
-  Cells names = {};          // a column without one goes by its number, from 1
-  Cells written = {};        // as the header has them; empty where the columns are only numbered
-  std::string text = {};     // a header that says all this
-  size_t lines = 0;          // above the first row
-  size_t title_lines = 0;    // of them, those above the header that are not blank
-  bool of_numbers = false;   // so it may be a row
-  size_t empty_columns = 0;  // dropped from the end of a table without a header
+  CellStyle style;
+  Cells names = {};    // A column without a name goes by its number, from 1.
+  Cells written = {};  // as the header has them; empty if the columns are only numbered
+  // The unnamed columns after `names`. They count only in a row that fills them.
+  Cells spare_names = {};
+  std::string text = {};  // a header that says all this
+
+  size_t offset = 0;        // of the header in the input
+  size_t end = 0;           // offset of the first row
+  uint64_t line = 0;        // number of the first row's line
+  size_t title_lines = 0;   // lines above the header that are not blank
+  bool of_numbers = false;  // so it may be a row
 };
 
-// Looks for the header in `ahead`, whose first line has the number `first`, with each separator. Where `form`
-// says that there is none and names no key, it is completed. INVALID_ARGUMENT, in words that follow the name
-// of the file, says which columns there are.
-absl::StatusOr<TableHeader> FindHeader(const Lines& ahead, uint64_t first, RowForm& form);
+// Chooses among the readings of `start`. If `form` has no header and names no key, it is completed.
+// INVALID_ARGUMENT, in words that follow the name of the file, says which columns there are and which option
+// is needed.
+absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form);
 
 // With --key-field 1, the row with the id 1 passes for a header. Fails as FindHeader, or sets `of_numbers`.
-absl::Status CheckHeaderIsNoRow(TableHeader& header, uint64_t first, const RowForm& form);
+absl::Status CheckHeaderIsNoRow(TableHeader& header, const RowForm& form);
 
 // Trimmed, and without the empty ones at the end, which spreadsheets write.
 Cells AsHeader(Cells cells);

@@ -167,7 +167,11 @@ TEST_F(RowsTest, ASeparatorAtTheEndOfARowMakesNoColumn) {
   std::string sparse;
   for (int i = 0; i < 20; ++i) sparse += "a,x,\n";
   sparse += "b,y,z\n";
-  EXPECT_EQ(Read(sparse, {.no_header = true}).back(), "21: has 3 cells, and the table 2");
+  EXPECT_EQ(Read(sparse, {.no_header = true}).back(), R"(b={"2":"y","3":"z"})");
+  EXPECT_EQ(Read(sparse + "c,y,z,w\n", {.no_header = true}).back(), "22: has 4 cells, and the table 2");
+  EXPECT_THAT(Read("id,name,\n1,a,\n2,b,c\n", {.key = "id"}),
+              ElementsAre(R"(1={"name":"a"})", R"(2={"name":"b","3":"c"})"));
+  EXPECT_THAT(Read("key,value,\n2,b,c\n"), ElementsAre("2: has 3 cells, and the header 2"));
   EXPECT_EQ(Read(sparse, {.value = "2", .no_header = true}).back(), "b=y");
   EXPECT_EQ(Read(sparse, {.key = "1", .columns = {"1", "2", "3"}}).back(), R"(b={"2":"y","3":"z"})");
 }
@@ -231,20 +235,73 @@ TEST_F(RowsTest, AWrongRowCostsThatRow) {
   EXPECT_THAT(
       Read("{\"key\":\"a\",\"value\":\"Caf\xe9\"}\n{\"key\":1,\"value\":\"\"}\n{\"key\":\"a\","
            "\"value\":{}}\n"),
-      ElementsAre(HasSubstr("1: is not UTF-8"),
-                  HasSubstr("2: has a \"key\" that is not a string: --key-field key takes it"),
-                  HasSubstr("3: has a \"value\" that is not a string: --value-field value takes it")));
+      ElementsAre(
+          HasSubstr("1: is not UTF-8"),
+          HasSubstr("2: has a \"key\" that is not a string: --key-field key --value-field value takes it"),
+          HasSubstr("3: has a \"value\" that is not a string: --value-field value takes it")));
   EXPECT_THAT(
       Read("key,value\na\nb,1,2\nc,\"x\"y\nd,\xe9\ne,1\n"),
       ElementsAre("2: has 1 cells, and the header 2", "3: has 3 cells, and the header 2",
                   HasSubstr("4: has a quote where none can be"), HasSubstr("5: is not UTF-8"), "e=1"));
-  EXPECT_THAT(Read("key,value\na,\"open\nb,2\nc,\"x\"\nd,4\n"),
-              ElementsAre(HasSubstr("2: has a quote that is not closed"), "b=2", "c=x", "d=4"));
   EXPECT_THAT(Read("key,value\na,1\nb\rc\n"), ElementsAre("a=1", HasSubstr("3: has a carriage return")));
   EXPECT_THAT(Read("key,value\na,1\nb,\"open\n"),
               ElementsAre("a=1", HasSubstr("3: has a quote that is not closed")));
   EXPECT_THAT(Read("[{\"key\":\"a\",\"value\":5},{\"key\":\"b\",\"value\":\"x\"}]"),
               ElementsAre(HasSubstr("1: has a \"value\" that is not a string"), "b=x"));
+}
+
+TEST_F(RowsTest, TheLinesOfADamagedCellAreNoRows) {
+  for (const std::string damaged :
+       {"\"open\nb,2\nc,\"x\"\nd,4\n", "\"cut off\nb,2\n", "\"say \"hi\" and\nb,2\n\"\n",
+        "\"say \\\"hi\\\"\nb,2\n\"\n", "\"1\nb,2\"x\nc,3\n"}) {
+    EXPECT_THAT(
+        Read("key,value\nz,0\na," + damaged),
+        ElementsAre("z=0", testing::AllOf(HasSubstr("line 3 has a quote"),
+                                          HasSubstr("add --skip-lines 2 --separator , --columns key,value"))))
+        << damaged;
+  }
+  EXPECT_THAT(Read("key,value\na,\"24\" screen\"\nb,2\n"),
+              ElementsAre(HasSubstr("2: has a quote where"), "b=2"));
+  EXPECT_THAT(Read("key\tvalue\na\t\"open\nb\t2\nprose\n"), ElementsAre(HasSubstr("use --no-quotes")));
+  EXPECT_THAT(Read("key,value\n" + std::string(20'000, ',') + "\"x\nb,2\n\"\nc,3\n"),
+              ElementsAre("2: has more than 16384 cells", "c=3"));
+}
+
+TEST_F(RowsTest, ARowOverTheLimitFailsAlone) {
+  std::string lines;
+  while (lines.size() <= TextInput::kLineBytesMax) lines += "7,0000000000000000000000000000\n";
+  const std::string line(lines.size(), 'x');
+  const std::string limit = "is longer than 32 MiB, which is the limit for a row";
+  for (const std::string& cell : {'"' + lines + '"', line})
+    EXPECT_THAT(Read("key,value\na," + cell + "\nb,2\n"), ElementsAre("2: " + limit, "b=2"));
+  EXPECT_THAT(Read("key,value\na,\"" + lines),
+              ElementsAre(HasSubstr("line 2 has a quote that is not closed within 32 MiB")));
+  const std::string object = R"({"key":"a","value":")" + line + "\"}\n";
+  EXPECT_THAT(Read(object + kLines), ElementsAre("1: " + limit, "a=x", "b=y z"));
+  EXPECT_THAT(Read(kLines + object + "{}"),
+              ElementsAre("a=x", "b=y z", "3: " + limit, HasSubstr("4: has no")));
+}
+
+TEST_F(RowsTest, WhatIsInAQuotedCellDecidesNothing) {
+  EXPECT_THAT(Read("key,value\na,\"[\n  {\n  }\n]\"\n"), ElementsAre("a=[\n  {\n  }\n]"));
+  EXPECT_THAT(Read("id,doc\na,\"[\n  {\n  }\n]\"\n"), ElementsAre(HasSubstr("Its header has: id, doc")));
+  EXPECT_THAT(Read("value\tkey\n{\"n\":1}\ta\n"), ElementsAre("a={\"n\":1}"));
+  EXPECT_THAT(Read("id;doc\n1;\"x\nkey,value\n7,0\n\"\n"), ElementsAre(HasSubstr("Its header has: id, doc")));
+  EXPECT_THAT(Read("a;\"1,2\n3,4\n5,6\"\n", {.no_header = true}), ElementsAre("a=1,2\n3,4\n5,6"));
+  EXPECT_THAT(Read("a,\"1\r2\"\nb,3\n", {.no_header = true}), ElementsAre("a=1\r2", "b=3"));
+  EXPECT_THAT(Read("key,value\ra,\"1\r2\r\n3\"\rb,4\r"), ElementsAre("a=1\r2\r\n3", "b=4"));
+  EXPECT_THAT(Read("{},key\n1,a\n", {.value = "{}", .separator = ','}), ElementsAre("a=1"));
+  EXPECT_THAT(Read("x\n{\"id\":1,\"of\":[1,\"id\",\"b\",2]}\n", {.key = "id"}),
+              ElementsAre("1: is not a JSON object", R"(1={"of":[1,"id","b",2]})"));
+  EXPECT_THAT(Read(R"({"text":"t","error":"e","key":"a","value":"x"})"), ElementsAre("a=x"));
+}
+
+TEST_F(RowsTest, JoinedJsonFilesHaveSeveralByteOrderMarks) {
+  const std::string mark = "\xef\xbb\xbf";
+  const std::string first = R"({"key":"a","value":"x"})";
+  const std::string second = R"({"key":"b","value":"y z"})";
+  EXPECT_THAT(Read(mark + first + "\n" + mark + second), kClean);
+  EXPECT_THAT(Read(mark + "[" + first + "]" + mark + "[" + second + "]"), kClean);
 }
 
 TEST_F(RowsTest, ARejectedRowIsReadAsBefore) {

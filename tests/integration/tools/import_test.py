@@ -3,6 +3,7 @@
 import gzip
 import json
 import os
+import shlex
 import signal
 import subprocess
 import unittest
@@ -101,6 +102,40 @@ class Import(Bulk):
             mended = file.read().replace("2,b,c", "r3,b")
         self.assertEqual(self.cluster.cli("import", "-", stdin=mended.encode()).stdout, b"imported 1, failed 0\n")
         self.assertEqual(self.rows(b"r"), {b"r1": [b"1"], b"r2": [b"short"], b"r3": [b'{"name":"b"}']})
+
+    def test_a_corrected_reject_has_the_value_of_a_clean_row(self):
+        for number, (table, flags, value) in enumerate((
+                (b'key\tvalue\nc0\t"v"\tstray\n', ["--no-quotes"], b'"v"'),
+                (b"a,x,\n" * 20 + b"c1,y,z,stray\n", ["--no-header"], b'{"2":"y","3":"z"}'),
+                (b"0,a,x\n1,c2,y,stray\n", ["--columns", ",key,value"], b"y"))):
+            rejects = self.path(f"corrected{number}.jsonl")
+            self.assert_exit(2, self.cluster.cli("import", "-", *flags, "--rejects", rejects, stdin=table))
+            with open(rejects, "rb") as file:
+                corrected = file.read().replace(b"\\tstray", b"").replace(b",stray", b"")
+            self.assert_exit(0, self.cluster.cli("import", "-", stdin=corrected))
+            self.assertEqual(self.nodes[0].values(b"c%d" % number), [value])
+
+    def test_advice_gives_the_values_of_a_clean_file(self):
+        table = "Report\n\nid;it's a name\nq1;a\nq2;\"b\nq7;0%s\nq3;c\n"
+        stopped = self.cluster.cli("import", "-", "--key-field", "id", stdin=(table % "").encode())
+        self.assert_exit(2, stopped, "line 5 has a quote that is not closed")
+        self.assertEqual(set(self.rows(b"q")), {b"q1"})
+        options = shlex.split(stopped.stderr.split("from that row, add ")[1].split(" (INVALID_ARGUMENT)")[0])
+        resumed = self.cluster.cli("import", "-", "--key-field", "id", *options, stdin=(table % '"').encode())
+        self.assertEqual(resumed.stdout, b"imported 2, failed 0\n")
+        self.assertEqual(self.rows(b"q"), {key: [b'{"it\'s a name":"%s"}' % name] for key, name in ((b"q1", b"a"), (b"q2", rb"b\nq7;0"), (b"q3", b"c"))})
+        number = b'{"key":41,"value":"Ada"}\n'
+        advice = self.cluster.cli("import", "-", stdin=number).stderr.split("not a string: ")[1].split(" takes it")[0]
+        self.assert_exit(0, self.cluster.cli("import", "-", *advice.split(), stdin=number))
+        self.assertEqual(self.nodes[0].values(b"41"), [b"Ada"])
+
+    def test_a_suspicious_reading_gets_a_warning(self):
+        for table, warning in ((rb'a,say \"hi\"', "backslash that looks like an escape"), (b"a\t\\N", "backslash that looks like an escape"),
+                               (b'a\t"Hello" she said', "quote that is not properly closed"), (b"a,x,\n" * 20 + b"b,y,z", "fill an unnamed last column")):
+            self.assert_exit(0, self.cluster.cli("import", "-", "--no-header", "--dry-run", stdin=table), warning)
+        self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"\\"hi\\" there"'), "a backslash does not escape")
+        self.assertNotIn("backslash", self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"{""n"":""\\""""}"').stderr)
+        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b"Zo\xeb\n"), "not UTF-8")
 
     def test_a_killed_import_goes_on(self):
         source = self.path("many.csv", b"key,value\n" + b"".join(b"m%d,%d\n" % (i, i) for i in range(ROWS)))
@@ -211,6 +246,15 @@ class Export(Bulk):
             self.assertEqual(file.read(), before)
         self.assertEqual([name for name in os.listdir(self.cluster.directory) if name.endswith(".gyre-part")], [])
 
+    def test_a_replaced_file_keeps_its_owner(self):
+        owned = self.path("owned.jsonl", b"")
+        owner = (65534, 65534) if os.getuid() == 0 else (os.getuid(), max(os.getgroups(), default=os.getgid()))
+        os.chown(owned, *owner)
+        os.chmod(owned, 0o640)
+        self.assert_exit(0, self.cluster.cli("export", owned))
+        now = os.stat(owned)
+        self.assertEqual((now.st_uid, now.st_gid, now.st_mode & 0o777), (*owner, 0o640))
+
     def test_stdout_by_a_name(self):
         self.cluster.cli("put", "named", "v")
         link = os.path.join(self.cluster.directory, "link")
@@ -228,6 +272,28 @@ class Export(Bulk):
         self.assert_exit(0, self.cluster.cli("import", "-", stdin=lines))
         result = run(["bash", "-c", '"$@" | head -1; echo "${PIPESTATUS[0]}"', "bash", *self.command, "scan"])
         self.assertEqual((result.stderr, result.stdout.splitlines()[1]), ("", b"141"))
+
+
+class Warnings(Bulk):
+    def test_a_repository_named_dash(self):
+        result = run(["env", "-C", self.cluster.directory, *self.command, "cluster", "backup", "-"])
+        self.assert_exit(0, result, "- names a directory")
+
+    def test_an_invisible_character_in_a_new_passphrase(self):
+        backup = ("cluster", "backup", self.path("vault"), "--passphrase-file", self.path("pasted", "seven green\u00a0lanterns".encode()))
+        self.assert_exit(0, self.cluster.cli(*backup), "no-break space")
+        again = self.cluster.cli(*backup)
+        self.assertEqual((again.code, "no-break space" in again.stderr), (0, False))
+
+    def test_create_a_keyspace_if_it_does_not_exist(self):
+        create = ("-o", "json", "keyspace", "create", "once", "--if-not-exists", "--r", "one", "--w", "2")
+        first, second = self.cluster.cli(*create), self.cluster.cli(*create)
+        self.assertEqual((first.code, second.code, second.stderr, second.stdout), (0, 0, "", first.stdout))
+        other = self.cluster.cli(*create, "--ttl", "30ms", "--partition-until", "/")
+        self.assert_exit(0, other, "was not changed: ttl_ms is 0, not 30; partition_until is")
+        self.assert_exit(0, other, "--ttl 30ms is less than a second")
+        self.assertEqual(other.stdout, first.stdout)
+        self.assertNotEqual(self.cluster.cli("keyspace", "create", "once").code, 0)
 
 
 class ManyKeys(Bulk):
