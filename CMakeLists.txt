@@ -112,7 +112,10 @@ endif()
 
 gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_numbers gyre_text gyre_stores gyre_backup gyre_cli)
 gyre_build_fast(gyre_dynamodb_description gyre_notation)
-gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
+gyre_without_exceptions(gyre_balance gyre_core gyre_lane gyre_entry)
+if(RocksDB_VERSION VERSION_LESS 10.1)  # later headers contain code that throws
+  gyre_without_exceptions(gyre_storage)
+endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)

@@ -31,7 +31,7 @@ dependencies:
   - nlohmann_json
   - prometheus-cpp
   - pugixml
-  - rocksdb=9.10  # storage/rocks relies on its internals: see docs/contributing.md
+  - rocksdb=11.8  # the newest tested release: see deploy/cmake/LIBRARIES.md
   - spdlog
   - tomlplusplus
   - zlib

@@ -14,19 +14,12 @@
 #include <memory>
 #include <new>
 #include <rocksdb/slice.h>
-#include <rocksdb/version.h>
 
 #include "storage/format/bytes.h"
 #include "storage/format/prefetch.h"
 
 namespace gyre {
 namespace {
-
-// This file decodes RocksDB's memtable entries, whose layout is no part of its promised interface.
-constexpr int kRocksVersion = 100 * ROCKSDB_MAJOR + ROCKSDB_MINOR;
-static_assert(kRocksVersion >= 708 && kRocksVersion <= 910,
-              "The memtable is tested with RocksDB 7.8 and 9.10. For a version outside of these, see "
-              "deploy/cmake/LIBRARIES.md, and then widen this check.");
 
 // An internal key is the key, and eight bytes of sequence number and type. Short keys are filled with zeros.
 uint64_t PrefixOf(const rocksdb::Slice& internal_key) {

@@ -120,6 +120,17 @@ void Merging::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& job) {
   Follow(family);
 }
 
+// Before RocksDB 9.11, a flush or compaction ends by applying the stall limits with which it began. If those
+// stop all writes, no later flush would correct that.
+void Merging::OnStallConditionsChanged(const rocksdb::WriteStallInfo& stall) {
+  // Start lifts limits while it holds the lock, and so comes here.
+  if (stall.condition.cur == rocksdb::WriteStallCondition::kNormal) return;
+  const absl::MutexLock lock(&mutex_);
+  Family& family = families_[stall.cf_name];
+  if (family.state != State::kGoesOn) family.stalled = true;
+  Follow(family);
+}
+
 void Merging::MergeLevel0(Family& family) {
   rocksdb::ColumnFamilyHandle* const handle = family.handle;
   const rocksdb::SequenceNumber damaged_up_to = family.damaged_up_to;
@@ -155,7 +166,7 @@ void Merging::Loop() {
         family.wanted = StateToGoOn(family);
         family.again_at = absl::InfiniteFuture();
       }
-      while (family.wanted != family.state) {
+      while (std::exchange(family.stalled, false) || family.wanted != family.state) {
         family.state = family.wanted;
         const Family as_it_is = family;
         mutex_.Unlock();

@@ -49,6 +49,7 @@ class Merging final : public rocksdb::EventListener {
 
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& job) override;
+  void OnStallConditionsChanged(const rocksdb::WriteStallInfo& stall) override;
 
  private:
   enum class State : uint8_t {
@@ -64,10 +65,11 @@ class Merging final : public rocksdb::EventListener {
     absl::Time again_at = absl::InfiniteFuture();
     bool lacks_room = false;  // that is why it is stopped
     bool flushed = false;     // since level 0 was last looked at, while damage stops it
+    bool stalled = false;     // although its limits were lifted, so they must be lifted again
     // Files of level 0 with entries up to this sequence number may be damaged.
     rocksdb::SequenceNumber damaged_up_to = 0;
 
-    bool IsDue() const { return wanted != state || flushed; }
+    bool IsDue() const { return wanted != state || flushed || stalled; }
   };
 
   void Follow(const Family& family) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -27,6 +27,7 @@
 #include "storage/rocks/rocks_owner.h"
 #include "storage/rocks/rocks_preallocation.h"
 #include "storage/rocks/rocks_pressure.h"
+#include "storage/rocks/rocks_versions.h"
 
 namespace gyre {
 namespace {
@@ -58,7 +59,6 @@ rocksdb::BlockBasedTableOptions TableOptions(const RocksOptions& options) {
   table.block_cache = BlockCache(options.cache_bytes);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // most puts look up a key that is not there
   table.block_size = 4 << 10;
-  table.format_version = 5;
   table.cache_index_and_filter_blocks = true;  // or they would grow with the data, outside of any limit
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   // A file's whole filter takes half a MiB. Once the filters of all files outgrow the cache, every get would
@@ -98,7 +98,7 @@ void TuneForBulkLoad(const RocksOptions& options, rocksdb::ColumnFamilyOptions& 
 rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.comparator = KeyOrder();
-  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(TableOptions(options)));
+  PinFormat(family, TableOptions(options));
   // A put of a new key first looks for it: a filter over the newest rows answers without a search.
   family.memtable_whole_key_filtering = true;
   family.memtable_prefix_bloom_size_ratio = 0.02;
@@ -240,6 +240,7 @@ std::string HowToGetSpace(const std::string& why, const std::string& path) {
 
 rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& options) {
   rocksdb::DBOptions db;
+  PinFormat(db);
   if (options.env != nullptr) db.env = options.env;
   db.create_if_missing = true;
   db.create_missing_column_families = true;
@@ -321,16 +322,14 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rows.enable_blob_files = options.blob_files;
   rows.min_blob_size = 64 << 10;
   rows.blob_file_size = 4 * options.file_bytes;  // collecting a file needs as much free disk
-  rows.blob_compression_type = rocksdb::kLZ4Compression;
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);
   database.listeners.push_back(opened->blobs);
   database.listeners.push_back(opened->synced);
   if (!damaged) database.env->CreateDirIfMissing(path).PermitUncheckedError();  // or Open warns of it first
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status status = rocksdb::DB::Open(database, path, descriptors, &opened->families, &db);
+  const rocksdb::Status status = OpenDatabase(database, path, descriptors, opened->families, opened->db);
   if (!status.ok()) return StatusOf(status, path);
-  opened->db.reset(db);
+  rocksdb::DB* const db = opened->db.get();
   opened->synced->Write(*db);
   for (rocksdb::ColumnFamilyHandle* handle : opened->families) {
     if (memtable_bytes == 0) break;

@@ -8,6 +8,7 @@
 
 #include "storage/rescue/damage.h"
 #include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_versions.h"
 #include "storage/rocks/salvage/rocks_sharing.h"
 
 namespace gyre {
@@ -38,8 +39,7 @@ FileEntries::FileEntries(const std::vector<rocksdb::LiveFileMetaData>& files, st
   if (!std::ranges::all_of(files, HasWholeEnds) || !MakeStoreOf(files, scratch_, options).ok()) return;
   const std::vector<rocksdb::ColumnFamilyDescriptor> families = {{rocksdb::kDefaultColumnFamilyName, options},
                                                                  {files.front().column_family_name, options}};
-  rocksdb::DB* db = nullptr;
-  if (rocksdb::DB::Open(options, scratch_, families, &families_, &db).ok()) db_.reset(db);
+  OpenDatabase(options, scratch_, families, families_, db_).PermitUncheckedError();  // Read copes without it.
 }
 
 FileEntries::~FileEntries() {
@@ -54,7 +54,9 @@ FileEntries::~FileEntries() {
 std::vector<rocksdb::KeyVersion> FileEntries::Read(const std::string& from, size_t count_max) const {
   std::vector<rocksdb::KeyVersion> entries;
   if (db_ == nullptr) return entries;
-  rocksdb::GetAllKeyVersions(db_.get(), families_.back(), from, "", count_max, &entries)
+  // An empty end would mean no bound before RocksDB 10.1, and an empty range since.
+  rocksdb::GetAllKeyVersions(db_.get(), families_.back(), SliceOf(from), SliceOf(keys_.end), count_max,
+                             &entries)
       .PermitUncheckedError();
   return entries;
 }

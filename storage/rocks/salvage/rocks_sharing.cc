@@ -10,6 +10,7 @@
 #include "storage/rescue/sst_survey.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_scrub.h"
+#include "storage/rocks/rocks_versions.h"
 
 namespace gyre {
 namespace {
@@ -77,11 +78,9 @@ absl::StatusOr<SstSurvey> SurveySstFiles(const std::string& path, absl::Function
 
 absl::Status MakeStoreOf(const std::vector<rocksdb::LiveFileMetaData>& files, const std::string& path,
                          const rocksdb::Options& options) {
-  rocksdb::DB* opened = nullptr;
-  if (const rocksdb::Status status = rocksdb::DB::Open(options, path, &opened); !status.ok()) {
+  std::unique_ptr<rocksdb::DB> db;
+  if (const rocksdb::Status status = OpenDatabase(options, path, db); !status.ok())
     return StatusOf(status, path);
-  }
-  const std::unique_ptr<rocksdb::DB> db(opened);
   // An import unlinks its sources, so it gets links of its own.
   const std::string links = path + "/links";
   std::error_code error;

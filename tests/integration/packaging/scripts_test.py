@@ -117,6 +117,18 @@ case "$*" in *-DGYRE_BUILD_TESTS=ON*) echo tests >>build/buildable-parts ;; esac
         self.assertEqual(self.jobs(), 777)
 
 
+class RocksDbVersions(InDirectory):
+    def test_only_supported_versions_are_accepted(self):
+        script = self.top / "check.cmake"
+        script.write_text(f"include({ROOT}/deploy/cmake/rocksdb.cmake)\ngyre_check_rocksdb(${{VERSION}})\n")
+        newest = re.search(r"rocksdb=([0-9.]+)", (ROOT / "deploy/environment.yml").read_text())[1]
+        refusals = {"7.7.8": "7.8 or later", "8.1.0": "can lose rows", "8.3.2": "can lose rows", "99.0.0": "deploy/cmake/LIBRARIES.md"}
+        for version in ("7.8.3", "8.0.0", "8.3.3", "9.11.2", newest + ".9", *refusals):
+            result = run(["cmake", f"-DVERSION={version}", "-P", script])
+            self.assertEqual(result.code != 0, version in refusals, version)
+            self.assertIn(refusals.get(version, ""), " ".join(result.stderr.split()))
+
+
 class Skips(InDirectory):
     def judge(self, mode, line):
         (self.top / "log").write_text(f"3/9 Test: some_test\n{line}\n")

@@ -5,6 +5,8 @@
 #include <memory>
 #include <rocksdb/db.h>
 
+#include "storage/rocks/rocks_versions.h"
+
 namespace {
 
 void Must(const rocksdb::Status& status) {
@@ -29,16 +31,19 @@ size_t Erase(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* table, std::string_vi
 
 int main(int argc, char** argv) {
   if (argc != 3) Must(rocksdb::Status::InvalidArgument("usage: erase_rows STORE TEXT"));
-  rocksdb::Options options;
+  rocksdb::DBOptions options;
+  gyre::PinFormat(options);
   options.WAL_ttl_seconds = 3600;  // a gap in the logs would make the node recount its sums
   std::vector<std::string> names;
   Must(rocksdb::DB::ListColumnFamilies(options, argv[1], &names));
   std::vector<rocksdb::ColumnFamilyDescriptor> wanted(names.size());
-  for (size_t i = 0; i < names.size(); ++i) wanted[i].name = names[i];
+  for (size_t i = 0; i < names.size(); ++i) {
+    wanted[i].name = names[i];
+    gyre::PinFormat(wanted[i].options);
+  }
   std::vector<rocksdb::ColumnFamilyHandle*> tables;
-  rocksdb::DB* opened = nullptr;
-  Must(rocksdb::DB::Open(options, argv[1], wanted, &tables, &opened));
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  Must(gyre::OpenDatabase(options, argv[1], wanted, tables, db));
   for (rocksdb::ColumnFamilyHandle* table : tables) {
     if (table->GetName() == "rows") std::cout << Erase(*db, table, argv[2]) << "\n";
     Must(db->DestroyColumnFamilyHandle(table));

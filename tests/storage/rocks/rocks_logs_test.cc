@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/rocks/rocks_versions.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
@@ -85,9 +86,7 @@ class ClosedLogsTest : public testing::Test {
     options.create_if_missing = true;
     options.env = env_.get();
     options.WAL_size_limit_MB = 1024;
-    rocksdb::DB* opened = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open(options, directory_.path(), &opened).ok());
-    db_.reset(opened);
+    ASSERT_TRUE(OpenDatabase(options, directory_.path(), db_).ok());
   }
 
   // Writes a value, and says into which log.

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/rocks/rocks_versions.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
@@ -27,9 +28,7 @@ class MemtableRig {
     options.write_buffer_size = 64 << 10;
     options.min_write_buffer_number_to_merge = 4;
     options.max_write_buffer_number = 8;
-    rocksdb::DB* opened = nullptr;
-    EXPECT_TRUE(rocksdb::DB::Open(options, directory_.path(), &opened).ok());
-    db_.reset(opened);
+    EXPECT_TRUE(OpenDatabase(options, directory_.path(), db_).ok());
   }
 
   rocksdb::DB& db() { return *db_; }

@@ -1,7 +1,11 @@
 // Writes go on, for as long as one likes, where tables cannot be merged because one of them is damaged.
+#include <absl/synchronization/notification.h>
 #include <atomic>
 #include <gtest/gtest.h>
+#include <rocksdb/file_system.h>
 
+#include "storage/rocks/rocks_open.h"
+#include "storage/time/steady_now.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
@@ -81,6 +85,52 @@ TEST_F(RocksMerging, WritesGoOnWhereADamagedTableCannotBeMerged) {
   ASSERT_EQ(Write(20 * kRowsOfATable), absl::OkStatus());
   EXPECT_FALSE(world_.engine().WriteBacklog().left);
   EXPECT_EQ(Contents(world_.engine(), Table::kRows).size(), 1000u);
+}
+
+// Holds up the first flush.
+class HeldFlush final : public rocksdb::FileSystemWrapper {
+ public:
+  HeldFlush() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  const char* Name() const override { return "HeldFlush"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    if (name.ends_with(".sst") && !begun.HasBeenNotified()) {
+      begun.Notify();
+      released.WaitForNotification();
+    }
+    return target()->NewWritableFile(name, options, file, debug);
+  }
+
+  absl::Notification begun;
+  absl::Notification released;
+};
+
+TEST(RocksStalls, AFlushThatBeganEarlierDoesNotRestoreTheLimits) {
+  const TemporaryDirectory directory;
+  const auto files = std::make_shared<HeldFlush>();
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+  const auto store = OpenRocks(directory.path(), {.env = env.get()}).value();
+  rocksdb::DB& db = *store->db;
+  rocksdb::ColumnFamilyHandle* const rows = store->Family(Table::kRows);
+  const auto comes_true = [](const auto& condition) {
+    for (const absl::Time end = SteadyNow() + absl::Seconds(30); SteadyNow() < end;
+         std::this_thread::yield()) {
+      if (condition()) return true;
+    }
+    return false;
+  };
+  ASSERT_TRUE(db.SetOptions(rows, {{"level0_stop_writes_trigger", "1"}}).ok());
+  ASSERT_TRUE(db.Put({}, rows, "a", "1").ok());
+  std::thread flush([&] { EXPECT_TRUE(db.Flush({}, rows).ok()); });
+  files->begun.WaitForNotification();
+  store->merging->Postpone(*rows, absl::Hours(1));
+  EXPECT_TRUE(comes_true([&] { return db.GetOptions(rows).disable_auto_compactions; }));
+  files->released.Notify();
+  flush.join();
+  rocksdb::WriteOptions at_once;
+  at_once.no_slowdown = true;
+  EXPECT_TRUE(comes_true([&] { return db.Put(at_once, rows, "b", "2").ok(); }));
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 
 #include "storage/rocks/compaction/rocks_garbage.h"
 #include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_versions.h"
 #include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 
@@ -333,9 +334,8 @@ TEST_F(RocksSweeper, FilesWithWholeIndexesStayReadableAndAreRewritten) {
     for (const char* name : {"rows", "hints", "default", "collect"})
       families.emplace_back(name, rocksdb::ColumnFamilyOptions());
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
-    rocksdb::DB* opened = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open({}, world_.path(), families, &handles, &opened).ok());
-    const std::unique_ptr<rocksdb::DB> db(opened);
+    std::unique_ptr<rocksdb::DB> db;
+    ASSERT_TRUE(OpenDatabase({}, world_.path(), families, handles, db).ok());
     rocksdb::CompactRangeOptions all;
     all.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
     all.change_level = true;
