@@ -48,11 +48,17 @@ class StoreThatFillsUp {
         {.ops = ops, .after = after, .count = UINT64_MAX, .status = rocksdb::IOStatus::NoSpace("no room")});
   }
   rocksdb::Status SetOptions() { return db().SetOptions(rows(), {{"disable_auto_compactions", "true"}}); }
+  // Tries to edit the MANIFEST, while appends fail. Newer versions of RocksDB do not edit it for SetOptions.
+  void FailAnEdit() {
+    if (SetOptions().IsNoSpace()) return;
+    rocksdb::ColumnFamilyHandle* family = nullptr;
+    EXPECT_TRUE(db().CreateColumnFamily({}, "never", &family).IsNoSpace());
+  }
   // The first call fails to append to the MANIFEST, and the second to begin a new one.
   void FailToReplaceManifest() {
     Fill(kOpAppend);
-    EXPECT_TRUE(SetOptions().IsNoSpace());
-    EXPECT_TRUE(SetOptions().IsNoSpace());
+    FailAnEdit();
+    FailAnEdit();
   }
   rocksdb::Status CompactFiles() {
     const Names all = Files(".sst");
@@ -129,7 +135,7 @@ TEST(RocksManifest, OtherFilesAreStillDeleted) {
   const StoreThatFillsUp::Names tables = store.Files(".sst");
   const std::string manifest = store.CurrentManifest();
   store.FailToReplaceManifest();
-  for (int i = 0; i < 5; ++i) EXPECT_TRUE(store.SetOptions().IsNoSpace());
+  for (int i = 0; i < 5; ++i) store.FailAnEdit();
   EXPECT_TRUE(store.CompactFiles().IsNoSpace());
   EXPECT_EQ(store.Files(".sst"), tables);
   StoreThatFillsUp::Names manifests = store.Files("MANIFEST-");
@@ -188,7 +194,7 @@ TEST(RocksManifest, TheStoreOpensWhereverTheDiskFillsUp) {
       ASSERT_TRUE(store.db().Put({}, store.rows(), "c", "c").ok());
       ASSERT_TRUE(store.db().SyncWAL().ok());
       store.Fill(kOpAppend);
-      EXPECT_TRUE(store.SetOptions().IsNoSpace());
+      store.FailAnEdit();
       const uint64_t refused_before = store.files().refused();
       store.Fill(ops, after);
       store.SetOptions().PermitUncheckedError();
