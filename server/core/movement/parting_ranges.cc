@@ -46,13 +46,10 @@ std::vector<PartingRanges::Range> PartingRanges::RangesOf(const Turn& turn, cons
   std::vector<Range> ranges;
   for (RingChange& change : DiffRings(old->ReplicationOf(before), turn.view()->ReplicationOf(after))) {
     if (std::erase(change.before, turn.self) == 0) continue;
-    if (IsAmong(change.after, turn.self)) {
-      // A range that this node keeps needs the same check if all its other replicas leave. Their successors
-      // may lose their stores before they have vetted this one, so none of them ends the wait.
-      const auto stays = [&](NodeId node) { return IsAmong(change.after, node); };
-      if (std::ranges::any_of(change.before, stays)) continue;
-      change.after.clear();
-    }
+    // In a range that this node keeps, only a replica that stays can end the wait. A new one may lose its
+    // store before it has checked this one.
+    if (IsAmong(change.after, turn.self))
+      std::erase_if(change.after, [&](NodeId node) { return !IsAmong(change.before, node); });
     for (const TokenRange& range : own) {
       if (range.Contains(change.end) || change.Contains(range.end))
         ranges.push_back({range, change.before, change.after});

@@ -6,8 +6,8 @@
 // the old layout. So while all new replicas of such a range are down, B holds back its sync until it has
 // compared.
 //
-// B also waits if it keeps a range whose other replicas all leave, because their successors may lose their
-// stores before they have checked B's rows.
+// B also waits if it keeps a range whose other replicas all leave or are down, because their successors may
+// lose their stores before they have checked B's rows.
 //
 // A value driven by its node. Not thread-safe.
 #pragma once
@@ -37,11 +37,11 @@ class PartingRanges final : public BackgroundJob {
   static constexpr Micros kLookEvery = Millis(250);
   static constexpr Micros kLinksComeUp = Seconds(10);
 
-  // A range of the old layout, of which this node loses all or a part.
+  // A range of the old layout whose replicas change, in all or a part of it.
   struct Range {
     TokenRange tokens;
     std::vector<NodeId> before;  // without this node
-    std::vector<NodeId> after;
+    std::vector<NodeId> after;   // those that can check this store later
   };
   // Keyspaces that have the same copies in each layout, and so the same ranges.
   struct Alike {

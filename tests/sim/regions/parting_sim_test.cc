@@ -135,5 +135,47 @@ TEST(KeptRangeSim, TheOnlyReplicaThatStaysIsCheckedByTheOneThatLeaves) {
   EXPECT_EQ(scene.Holders(), std::set<size_t>());
 }
 
+// As above, but D is a replica in both layouts. D dies, and is declared dead when A has been set back.
+TEST(KeptRangeSim, ADeadReplicaThatStaysDoesNotEndTheWait) {
+  RegionScene scene{"east=5", {Carts("east=3")}};
+  CalmCluster& cluster = scene.cluster;
+  const View& view = *cluster.core(0).layouts().view;
+  const ReplicaSet replicas = ReplicaSet::Of(view, *view.Keyspace("carts"), TokenOf("cart"));
+  const size_t a = replicas[0].value - 1;
+  const size_t b = replicas[1].value - 1;
+  const size_t d = replicas[2].value - 1;
+  const size_t c = cluster.AddNode("east");
+  ASSERT_EQ(scene.Put(a, "milk"), absl::OkStatus());
+  cluster.Run(Seconds(1));
+  const SimNode::Copy older = cluster.node(a).CopyDisk();
+  ASSERT_EQ(scene.Delete(a), absl::OkStatus());
+  cluster.Run(Seconds(60));
+  ASSERT_EQ(scene.Holders(), std::set<size_t>());
+
+  cluster.node(c).Push(ControlMoves{.paused = true});
+  MemberChanges changes;
+  changes.replace.push_back({replicas[1], {.node = cluster.node(c).id(), .region = "east"}});
+  ASSERT_EQ(scene.Apply(changes), absl::OkStatus());
+  cluster.Run(Seconds(5));
+  for (const size_t node : {a, c, d}) cluster.Kill(node);
+  cluster.node(a).PutBack(older);
+  cluster.node(a).FillAnew();
+  cluster.node(c).LoseDisk();
+  cluster.loses = [&](size_t from, size_t to, const Message& message) {
+    return std::minmax(from, to) == std::minmax(a, b) &&
+           std::holds_alternative<peer::CompareSums>(message.body);
+  };
+  cluster.Start(a);
+  cluster.Start(c);
+  cluster.Run(Seconds(15));
+  ASSERT_EQ(cluster.Change(b, LayoutChange::GiveUp{{replicas[2]}}), absl::OkStatus());
+  cluster.Run(Seconds(15));
+  cluster.loses = nullptr;
+
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.core(a).layouts().moving(); }, Seconds(60)));
+  cluster.Run(Seconds(30));
+  EXPECT_EQ(scene.Holders(), std::set<size_t>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
