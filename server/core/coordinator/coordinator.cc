@@ -87,7 +87,10 @@ void Coordinator::ForwardReply(const Turn& turn, NodeId from, OpId id, CallResul
   Dispatch(id, &ForwardOp::OnForwardReply, turn, from, std::move(result));
 }
 
-void Coordinator::Resume(const Turn& turn, OpId id) { Dispatch(id, &WriteOp::Run, turn); }
+void Coordinator::Resume(const Turn& turn, OpId id) {
+  Dispatch(id, &RegisterOp::OnRowRead);
+  Dispatch(id, &WriteOp::Run, turn);
+}
 
 void Coordinator::RowUnreadable(const Turn& turn, OpId id, const absl::Status& status) {
   Dispatch(id, &WriteOp::OnRowUnreadable, turn, status);
@@ -126,7 +129,11 @@ void Coordinator::Tick(const Turn& turn) {
     ReplyToEnded(turn);  // A call that fails over submits a command, which can end at once.
   }
   env_.replace_gate.DropEnded([&](OpId id) { return ops_.Find(id) == nullptr; });
-  while (const std::optional<OpId> id = env_.replace_gate.TakeNext()) Dispatch(*id, &WriteOp::PassGate, turn);
+  while (const std::optional<OpId> id = env_.replace_gate.TakeNext()) {
+    Dispatch(*id, &RegisterOp::PassGate, turn);
+    Dispatch(*id, &WriteOp::PassGate, turn);
+  }
+  ReplyToEnded(turn);
 }
 
 void Coordinator::ReplyToEnded(const Turn& turn) {

@@ -164,14 +164,49 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
     command->value = std::move(call.value);
     command->may_create = call.beyond_partition_limit || !env.InFullPartition(request.row_key);
   }
-  const RegisterOp& op = env.ops.Add<RegisterOp>(env.ops.NewId(), deadline, env, origin, std::move(request));
+  RegisterOp& op = env.ops.Add<RegisterOp>(env.ops.NewId(), deadline, env, origin, std::move(request));
   // A command may take several rounds, and its id prevents it from being applied twice.
   if (command->id.empty()) command->id = {turn.self.value, op.id()};
-  env.proposer.Submit(turn, op.id(), op.request_.row_key, *std::move(command));
+  op.Start(turn, *std::move(command));
 }
 template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, PutCall, Micros);
 template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, GetCall, Micros);
 template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, DeleteCall, Micros);
+
+void RegisterOp::Start(const Turn& turn, RegisterCommand command) {
+  if (command.kind != RegisterCommand::Kind::kGet &&
+      RowBytes().value_or(SIZE_MAX) > command.value.size() + ReplaceGate::kFreeBytes) {
+    if (!env().replace_gate.is_open()) {
+      at_gate_ = std::make_unique<RegisterCommand>(std::move(command));
+      return env().replace_gate.Enqueue(id());
+    }
+    Reserve(turn);
+  }
+  env().proposer.Submit(turn, id(), request_.row_key, std::move(command));
+}
+
+void RegisterOp::PassGate(const Turn& turn) {
+  Reserve(turn);
+  env().proposer.Submit(turn, id(), request_.row_key, std::move(*std::exchange(at_gate_, nullptr)));
+}
+
+// The round does not wait for the row, because the other replicas are a majority without this node's disk.
+void RegisterOp::Reserve(const Turn& turn) {
+  const std::optional<size_t> bytes = RowBytes();
+  reservation_.Take(bytes.value_or(ReplaceGate::kUnreadRowBytes), SIZE_MAX);
+  if (!bytes) env().replica.rows().Park(request_.row_key, ResumeWrite{id()}, turn.out);
+}
+
+void RegisterOp::OnRowRead() {
+  reservation_.Clear();
+  reservation_.Take(RowBytes().value_or(0), SIZE_MAX);
+}
+
+std::optional<size_t> RegisterOp::RowBytes() const {
+  const RowTable::Entry* const row = env().replica.rows().Find(request_.row_key);
+  if (row == nullptr) return std::nullopt;
+  return row->latest == nullptr ? 0 : row->latest->size();
+}
 
 void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended& ended) {
   const Operation operation = origin().operation;
@@ -209,7 +244,7 @@ void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended&
 void RegisterOp::OnAlarm(const Turn& turn) {
   OnCommandEnded(turn, {.id = id(),
                         .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
-                        .proposed = env().proposer.Withdraw(id(), request_.row_key)});
+                        .proposed = at_gate_ == nullptr && env().proposer.Withdraw(id(), request_.row_key)});
 }
 
 void RegisterOp::Describe(SlowCall& slow) const {

@@ -2,6 +2,8 @@
 // (consensus/register_proposer.h), and the command's outcome into the reply.
 #pragma once
 
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,7 +11,10 @@
 
 namespace gyre {
 
-// Invariant: the operation exists exactly as long as the proposer has its command.
+// A round holds the key's row in memory on every replica, however small the call is. So a write that may
+// replace a large row first passes the ReplaceGate, and keeps its reservation until it ends.
+//
+// Invariant: the proposer has the command for as long as the operation exists, unless it waits at the gate.
 class RegisterOp final : public CallOp {
  public:
   // `call` is a GetCall, PutCall or DeleteCall.
@@ -27,8 +32,13 @@ class RegisterOp final : public CallOp {
     bool is_retry = false;
   };
   RegisterOp(OpId id, OpEnv& env, const Origin& origin, Request&& request)
-      : CallOp(id, env, origin), request_(std::move(request)) {}
+      : CallOp(id, env, origin),
+        request_(std::move(request)),
+        reservation_(env.replace_gate.NewReservation()) {}
 
+  void PassGate(const Turn& turn);
+  // This node's row has been read, so the reservation can be corrected.
+  void OnRowRead();
   void OnCommandEnded(const Turn& turn, const RegisterProposer::Ended& ended);
   void OnAlarm(const Turn& turn) override;
   // The proposer handles these two.
@@ -37,7 +47,14 @@ class RegisterOp final : public CallOp {
   void Describe(SlowCall& slow) const override;
 
  private:
+  void Start(const Turn& turn, RegisterCommand command);
+  void Reserve(const Turn& turn);
+  // The size of this node's row, or nullopt if that is not in memory.
+  std::optional<size_t> RowBytes() const;
+
   const Request request_;
+  HeldBytes reservation_;
+  std::unique_ptr<RegisterCommand> at_gate_;
 };
 
 }  // namespace gyre

@@ -2,11 +2,13 @@
 //
 // Admission charges a call for the size of its request. But a delete of a few bytes keeps the megabyte that
 // it replaces in memory until the delete is durable. So such a write first reserves the size of that record.
-// If the reservations and the replica's unsynced changes together are too large, the write waits for its
-// turn.
+// If the reservations are too large, the write waits for its turn. Other writes do not count, or a steady
+// load on a slow disk would starve the very writes that free space.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 
@@ -15,20 +17,29 @@
 
 namespace gyre {
 
-// Invariants: writes pass in the order in which they came. While the disk is idle and nothing is reserved, a
+// Invariants: writes pass in the order in which they came. While nothing is reserved, a
 // record of any size passes. Not thread-safe.
 class ReplaceGate {
  public:
   // A write that shrinks its record by less needs no reservation: limits.calls_in_flight bounds those.
   static constexpr size_t kFreeBytes = 4 << 10;
-  // Well below the amount at which a replica refuses its peers' writes, which also count here.
+  // Well below the amount at which a replica refuses its peers' writes.
   static constexpr size_t kBytesMax = 32 << 20;
+
+  // What a linearizable write reserves until its row has been read. So 64 such reads can be under way.
+  static constexpr size_t kUnreadRowBytes = kBytesMax / 64;
 
   // The replica must outlive this.
   explicit ReplaceGate(const Replica& replica) : replica_(replica) {}
 
   // An empty reservation, which must not outlive this.
   HeldBytes NewReservation() { return HeldBytes(&reserved_); }
+  // Keeps the bytes of a reservation until the change that the replica has just begun is durable.
+  void KeepUntilDurable(size_t bytes) {
+    while (!stored_.empty() && stored_.front().commit <= replica_.commits_ended()) stored_.pop_front();
+    stored_.push_back({replica_.commits_begun(), stored_bytes_});
+    stored_bytes_ += bytes;
+  }
   // Whether a write that has just come may reserve its bytes at once. If not, it must call Enqueue.
   bool is_open() const { return waiting_.empty() && has_room(); }
   void Enqueue(OpId op) { waiting_.push_back(op); }
@@ -47,10 +58,20 @@ class ReplaceGate {
   }
 
  private:
-  bool has_room() const { return reserved_ + replica_.bytes_on_the_way() < kBytesMax; }
+  struct Stored {
+    uint64_t commit = 0;        // Its number. Commits end in the order in which they began.
+    uint64_t bytes_before = 0;  // The value of stored_bytes_ without it.
+  };
+
+  bool has_room() const {
+    const auto unsynced = std::ranges::upper_bound(stored_, replica_.commits_ended(), {}, &Stored::commit);
+    return reserved_ + (unsynced == stored_.end() ? 0 : stored_bytes_ - unsynced->bytes_before) < kBytesMax;
+  }
 
   const Replica& replica_;
-  size_t reserved_ = 0;
+  size_t reserved_ = 0;  // by writes that have not stored their record yet
+  std::deque<Stored> stored_;
+  uint64_t stored_bytes_ = 0;  // ever
   std::deque<OpId> waiting_;
 };
 

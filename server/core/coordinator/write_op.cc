@@ -178,7 +178,8 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   if (PutCall* const put = request_.put()) std::string().swap(put->value);
 
   local_.Store(turn, id(), base, record);
-  reservation_.Clear();  // The replica now counts the replaced record.
+  if (replaced_bytes_ != 0) env().replace_gate.KeepUntilDurable(replaced_bytes_);
+  reservation_.Clear();
   replicator_.Start(turn, std::move(record), local_.cut());
   CheckQuorum(turn);
 }

@@ -72,6 +72,16 @@ class Memory(ClusterTest):
             node.check_running()
         return sum(node.metric("gyre_repair_records_sent_total") for node in nodes)
 
+    def test_deletes_of_large_linearizable_values_wait_for_memory(self):
+        cluster = self.enterContext(Cluster(3, {"storage": {"memory": "128MiB"}}))
+        cluster.create_keyspace("exact", n=3, conflict="linearizable")
+        keys = [b"%d" % i for i in range(900)]
+        for key in keys:
+            cluster.nodes[0].put(key, bytes(1_000_000), keyspace="exact")
+        replies = cluster.nodes[0].session([{"delete": kv_pb2.DeleteRequest(keyspace="exact", key=key)} for key in keys], timeout_ms=60_000)
+        self.assertTrue(all(reply.HasField("delete") for reply in replies))
+        self.assertLess(max(node.peak_bytes() for node in cluster.nodes) >> 20, 640)
+
     def test_D42_a_long_run_of_tombstones_is_repaired_in_bounded_memory(self):
         groups = [self.enterContext(Group(str(i))) for i in range(3)]
         # Without hints, so that comparing replicas is all that can help the node that was away.

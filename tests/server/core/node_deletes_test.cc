@@ -84,6 +84,16 @@ TEST_F(NodeDeletes, LargeOnesWaitForTheDiskInTheirOrder) {
   EXPECT_EQ(out.commits.size(), 1u);
 }
 
+TEST_F(NodeDeletes, OtherWritesThatWaitForTheDiskDoNotHoldThemUp) {
+  const CausalContext context = FillWithLargeRows(1);
+  const RecordBytes large = Encoded(RecordOf(std::string(1 << 20, 'v'), kC, 6));
+  for (size_t i = 0; i <= kLargeRowsAtOnce; ++i)
+    Answer(kC, 7 + i, peer::StoreRow{.row_key = RowKeyOf("other" + std::to_string(i)), .record = large});
+  ASSERT_EQ(out.commits.size(), kLargeRowsAtOnce + 1);
+  DeleteAll(1, context);
+  EXPECT_EQ(out.commits.back().row_key, RowKeyOf("0"));
+}
+
 TEST_F(NodeDeletes, SmallWritesPassThoseThatWaitAndAHungDiskEndsTheWait) {
   DeleteAll(kLargeRowsAtOnce + 1, FillWithLargeRows(kLargeRowsAtOnce + 1));
   const Ticket waiting = {tickets};
