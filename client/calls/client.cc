@@ -189,7 +189,8 @@ milliseconds Client::ClockDrift() const { return handle_->connection->ClockDrift
 
 uint64_t Client::ClusterTimeMs() const {
   Connection& connection = *handle_->connection;
-  return std::max(connection.NodeTimeAt(connection.Now()), connection.Stamp());
+  const uint64_t time_ms = connection.NodeTimeAt(connection.Now());
+  return time_ms == 0 || time_ms == UINT64_MAX ? connection.Stamp() : time_ms;
 }
 
 std::string Client::Region() const { return handle_->connection->Region(); }

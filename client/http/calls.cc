@@ -15,6 +15,9 @@ using gateway::Join;
 using std::chrono::milliseconds;
 using Respond = std::function<void(HttpResponse)>;
 
+// The SDK lets a node accept a write with a context this long after its timeout (FailoverPolicy's margin).
+constexpr milliseconds kContextGrace{4000};
+
 absl::Status NeedsLinearizable(const KeyCall& call) {
   return absl::InvalidArgumentError(
       Join("If-Match, If-None-Match and counters need a linearizable keyspace, and '", call.keyspace,
@@ -63,7 +66,7 @@ class Write : public std::enable_shared_from_this<Write> {
         respond_(std::move(respond)) {}
 
   void Begin() {
-    switch (env_.order.Enter(turn_key_, [self = shared_from_this()] { self->OnTurn(); })) {
+    switch (env_.order.Enter(turn_key_, this, [self = shared_from_this()] { self->OnTurn(); })) {
       case WriteOrder::Entry::kFirst:
         return OnTurn();
       case WriteOrder::Entry::kQueued:
@@ -87,11 +90,12 @@ class Write : public std::enable_shared_from_this<Write> {
     });
   }
 
-  // The write stays in the queue, but the server no longer counts the memory of its value.
+  // The server counts the request's memory only until the response.
   void Expire(const char* why) {
     Stage expected = Stage::kWaiting;
     if (!stage_.compare_exchange_strong(expected, Stage::kExpired)) return;
-    std::string().swap(request_.body);
+    env_.order.Withdraw(turn_key_, this);
+    std::string().swap(request_.body);  // The write may still wait for a worker.
     respond_(NotStarted(why));
   }
 
@@ -120,8 +124,7 @@ class Write : public std::enable_shared_from_this<Write> {
 
   void Start(const absl::StatusOr<bool>& linearizable) {
     Stage stage = Stage::kWaiting;
-    if (!stage_.compare_exchange_strong(stage, Stage::kStarted) && stage == Stage::kExpired)
-      return LeaveTurn({});
+    if (!stage_.compare_exchange_strong(stage, Stage::kStarted)) return LeaveTurn({});
     if (!linearizable.ok()) {
       const absl::Status& why = linearizable.status();
       return End(absl::IsDeadlineExceeded(why) ? Refusal(503, why) : ResponseToFailure(call_, why));
@@ -187,11 +190,14 @@ class Write : public std::enable_shared_from_this<Write> {
     const bool rests_on_old_facts = absl::IsInvalidArgument(status) || ReasonOf(status) == Reason::kTooLate;
     if (rests_on_old_facts && time_left().count() > 0 && !std::exchange(was_repeated_, true)) {
       env_.kinds.Forget(call_.keyspace);
+      stage_ = Stage::kWaiting;
+      ExpireAtDeadline("no node has answered");
       return AskForKind();
     }
     HttpResponse response = ResponseToFailure(call_, status);
     // Once for the margin in `not_after_ms`, once for the estimate of the time, and once for a slow clock.
-    const milliseconds hold = std::max(time_left(), milliseconds(0)) + 3 * env_.client.ClockDrift();
+    const milliseconds hold = std::max(time_left(), milliseconds(0)) + 3 * env_.client.ClockDrift() +
+                              (call_.context ? kContextGrace : milliseconds(0));
     const bool is_unknown = response.status == 504;
     End(std::move(response), is_unknown ? hold : milliseconds(0));
   }

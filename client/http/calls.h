@@ -40,7 +40,8 @@ struct CallEnv {
   std::atomic<uint64_t> abandoned_writes = 0;  // Those that step 2 has dropped.
 };
 
-// Never blocks. Calls `respond` once, from any thread, at most a second after the call's timeout.
+// Never blocks. Calls `respond` once, from any thread, at most a second after the call's timeout. A listing
+// may take its timeout a second time, to read the keys whose replicas disagree.
 void StartCall(CallEnv& env, KeyCall call, HttpRequest request, std::function<void(HttpResponse)> respond);
 
 }  // namespace gyre::http

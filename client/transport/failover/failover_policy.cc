@@ -38,7 +38,7 @@ FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entr
   // If its node crashes, a last-write-wins put must wait this long before its retry.
   constexpr Duration kLastWriteWinsWindow = milliseconds(250);
   // A write with a context does harm only once tombstones have been collected, so clock skew need not refuse
-  // it.
+  // it. gyre-http keeps a key blocked for this margin (kContextGrace).
   constexpr Duration kClockMargin = std::chrono::seconds(4);
   constexpr int kDoublingsMax = 8;
   const Duration left = std::max(call.last - now, Duration{});

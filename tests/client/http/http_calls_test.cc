@@ -32,7 +32,8 @@ struct HeldConnection final : Connection {
   }
   uint64_t Random() override { return 1; }
   void Shutdown() override {}
-  uint64_t Stamp() override { return kClusterMs; }
+  uint64_t NodeTimeAt(TimePoint) override { return kClusterMs; }
+  uint64_t Stamp() override { return kClusterMs + 10'000; }  // This machine's clock is fast.
   milliseconds ClockDrift() override { return kDrift; }
   void AskRules(PeerId, const std::string& keyspace,
                 const std::function<void(absl::StatusOr<KeyspaceRules>)>& done) override {
@@ -52,10 +53,12 @@ class HttpWrites : public testing::Test {
     node->held.clear();
   }
 
-  void Ask(const std::string& method, const std::string& path, const std::string& body = "",
-           int socket = -1) {
+  void Ask(const std::string& method, const std::string& path, const std::string& body = "", int socket = -1,
+           std::optional<std::string> context = {}) {
     const HttpRequest request = {method, "/v1/kv/carts/" + path, {}, body, socket};
-    StartCall(env, ParseCall(request).value(), request,
+    KeyCall call = ParseCall(request).value();
+    call.context = std::move(context);
+    StartCall(env, std::move(call), request,
               [this](const HttpResponse& response) { statuses.push_back(response.status); });
     Pass({});
   }
@@ -136,6 +139,18 @@ TEST_F(HttpWrites, AnUnknownOutcomeKeepsTheKeyUntilNoNodeCanApplyIt) {
   EXPECT_THAT(HeldValues(), ElementsAre("tea"));
 }
 
+TEST_F(HttpWrites, OneWithAContextKeepsTheKeyForTheMarginOfTheSdk) {
+  Ask("PUT", "7?timeout=1s", "milk", /*socket=*/-1, "context");
+  Pass(milliseconds(1000));
+  AnswerFirst({.status = absl::DeadlineExceededError("no answer")});
+  ASSERT_THAT(statuses, ElementsAre(504));
+  Ask("PUT", "7?timeout=10s", "tea");
+  Pass(milliseconds(3999) + 3 * kDrift);
+  EXPECT_THAT(HeldValues(), IsEmpty());
+  Pass(milliseconds(1));
+  EXPECT_THAT(HeldValues(), ElementsAre("tea"));
+}
+
 TEST_F(HttpWrites, OnlyLinearizableOnesHaveADeadline) {
   Ask("PUT", "7?timeout=1s");
   EXPECT_EQ(HeldPut().not_after_ms, 0U);
@@ -167,7 +182,9 @@ TEST_F(HttpWrites, TheQueueOfAKeyIsBounded) {
   for (size_t i = 0; i < 1 + WriteOrder::kWaitingMax + 1; ++i) Ask("PUT", "7");
   EXPECT_THAT(statuses, ElementsAre(429));
   Pass(milliseconds(5000));
+  Ask("PUT", "7", "tea");  // The expired ones have left the queue.
   AnswerFirst();
+  EXPECT_THAT(HeldValues(), ElementsAre("tea"));
   EXPECT_EQ(std::ranges::count(statuses, 503), WriteOrder::kWaitingMax);
 }
 
