@@ -64,6 +64,9 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
   if (odd.maybe_rows > 0)
     session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
                               odd.maybe_rows, "; use --no-quotes to treat them as rows"));
+  if (odd.has_rival_separator)
+    session.Warn("the file was read as " + rows.what() +
+                 ", but another separator fits almost as well; give --separator to be sure");
   if (odd.ordinary_quotes.rows > 0)
     session.Warn(absl::StrCat("rows with a quote that is not properly closed, and was kept as a character: ",
                               ToText(odd.ordinary_quotes),
@@ -84,12 +87,10 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
     session.Note("a line of numbers was treated as the header; use --no-header to treat it as a row");
   if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
   if (repeated_.rows > 0)
-    session.Note(absl::StrCat("rows whose key was seen before, and which replace the earlier row: ",
+    session.Note(absl::StrCat("rows that repeat a key, and replace the earlier row: ",
                               keys_forgotten_ ? "at least " : "", ToText(repeated_)));
   if (expiry_left_out_)
-    session.Note(
-        "the field expires_at has set no expiry; it does so only in lines as export writes them, read "
-        "without options for fields");
+    session.Note("expires_at sets no expiry in a table, or when you select fields with an option");
   if (form.base64.empty() && all_base64_ && any_padded_) {
     session.Note("the values look like base64, and are stored as they are; --base64 " +
                  AsShellWord(form.value.empty() ? "value" : form.value) + " decodes them");

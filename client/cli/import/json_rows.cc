@@ -1,4 +1,5 @@
 // Rows out of JSON: a line each, or objects that end where they end.
+#include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
@@ -84,8 +85,9 @@ absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
 
 void Read(std::string_view text, const RowForm& form, Row& row);
 
-// A row that an import before rejected because of its text, which somebody may have mended.
-void ReadAgain(const std::vector<JsonMember>& members, Row& row) {
+// A row that an import before rejected because of its text, which somebody may have mended. The fields that
+// `given` names override the recorded ones.
+void ReadAgain(const std::vector<JsonMember>& members, const RowForm& given, Row& row) {
   const auto take = [&](const char* name) {
     return TakeBytes(members, name).value_or(std::nullopt).value_or("");
   };
@@ -94,15 +96,21 @@ void ReadAgain(const std::vector<JsonMember>& members, Row& row) {
     return member != members.end() && member->value == "true";
   };
   const std::string separator = take("separator");
-  const RowForm form = {.key = take("key_field"),
-                        .value = take("value_field"),
-                        .base64 = SplitList(take("base64")),
-                        .key_template = take("key_template"),
-                        .separator = separator.size() == 1 && kSeparators.find(separator) != kSeparators.npos
-                                         ? separator.front()
-                                         : '\0',
-                        .no_quotes = is_set("no_quotes"),
-                        .value_is_implied = is_set("value_implied")};
+  RowForm form = {.key = take("key_field"),
+                  .value = take("value_field"),
+                  .base64 = SplitList(take("base64")),
+                  .key_template = take("key_template"),
+                  .separator = separator.size() == 1 && kSeparators.find(separator) != kSeparators.npos
+                                   ? separator.front()
+                                   : '\0',
+                  .no_quotes = is_set("no_quotes"),
+                  .value_is_implied = is_set("value_implied")};
+  if (!given.key.empty() || !given.key_template.empty()) {
+    form.key = given.key;
+    form.key_template = given.key_template;
+  }
+  if (!given.value.empty()) form.value = given.value;
+  if (!given.base64.empty()) form.base64 = given.base64;
   row.status = form.Check();
   if (!row.status.ok()) return;
   const std::string header = take("header");
@@ -124,16 +132,18 @@ absl::Status TakeObject(std::string_view text, const RowForm& form, Row& row) {
 }
 
 bool IsRejected(std::string_view text, const RowForm& form) {
-  if (!form.IsExport() || !text.starts_with("{\"text") || !CheckJson(text).ok()) return false;
+  if (!text.starts_with("{\"text") || !CheckJson(text).ok()) return false;
   const std::vector<JsonMember> members = MembersOf(text);
-  const auto has = [&](const char* name) { return std::ranges::count(members, name, &JsonMember::name) > 0; };
-  return has("error") && !has("key");
+  const auto has = [&](const std::string& name) {
+    return std::ranges::count(members, name, &JsonMember::name) > 0;
+  };
+  return has("error") && !has(form.Key().parts.front().field);
 }
 
 void Read(std::string_view text, const RowForm& form, Row& row) {
   if (IsRejected(text, form)) {
     const std::vector<JsonMember> members = MembersOf(text);
-    ReadAgain(members, row);
+    ReadAgain(members, form, row);
     for (RowValue& value : row.values) {
       if (!value.expires_at_ms) value.expires_at_ms = TakeExpiry(members).value_or(std::nullopt);
     }
@@ -161,7 +171,8 @@ class LineRows final : public Rows {
       if (begin == std::string::npos) continue;
       row = Row{.line = number_++};
       Read(TrimEnd(*line).substr(begin), form_, row);
-      return true;
+      if (row.status.ok() || (*line)[begin] != '{') return true;
+      return ReadContinued(line->substr(begin), row);
     }
   }
 
@@ -169,6 +180,34 @@ class LineRows final : public Rows {
   bool is_json() const override { return true; }
 
  private:
+  // A line may fail because its object continues in the next ones. Those must not become rows, or a nested
+  // object would get a key. JSON that continues has an opening bracket, a colon or a comma before each line
+  // break, or a closing bracket or a comma after it.
+  absl::StatusOr<bool> ReadContinued(std::string text, Row& row) {
+    JsonEnd end;
+    const size_t first_bytes = text.size();
+    for (size_t from = 0, lines = 0; text.size() < TextInput::kLineBytesMax; ++lines) {
+      if (std::ranges::any_of(std::string_view(text).substr(from), [&](char c) { return end.Take(c); })) {
+        if (lines == 0 || !CheckJson(text).ok()) break;
+        input_.Skip(text.size() - first_bytes);
+        number_ += lines;
+        row = Row{.line = row.line};
+        Read(TrimEnd(text), form_, row);
+        break;
+      }
+      from = text.size();
+      const absl::StatusOr<std::string_view> next =
+          input_.PeekLine(from - first_bytes, TextInput::kLineBytesMax);
+      if (!next.ok()) return next.status();
+      const size_t first = next->find_first_not_of(kBlanks);
+      const bool is_joined = first != next->npos && (absl::StrContains("[{:,", TrimEnd(text).back()) ||
+                                                     absl::StrContains("]},", (*next)[first]));
+      if (!is_joined || end.in_string()) break;
+      text += *next;
+    }
+    return true;
+  }
+
   absl::StatusOr<bool> SkipLongLine(Row& row) {
     row = Row{.line = number_++, .status = TooLong()};
     for (;;) {

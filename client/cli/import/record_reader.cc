@@ -9,15 +9,12 @@
 namespace gyre::cli {
 namespace {
 
-// Whether the damage of a record with a bad quote is confined to its first line. It may reach further if a
-// quote remains unpaired, unless that quote looks like the end of a cell, as in "24" screen".
+// Whether the damage of a record with a bad quote is confined to its first line. If a quote is left unpaired
+// there, its cell may continue.
 bool EndsInItsFirstLine(std::string_view text, const Record& record, CellStyle style) {
   const size_t line_bytes = ParseRecord(text, style.WithoutQuotes()).bytes;
   if (!Trimmed(text.substr(line_bytes)).empty()) return false;
-  if (record.open_quote || std::ranges::count(text, '"') % 2 == 0) return true;
-  const size_t last = text.rfind('"');
-  const std::string_view rest = text.substr(last + 1);
-  return text[last - 1] != '\\' && (rest.starts_with(style.separator) || Trimmed(rest).empty());
+  return record.open_quote || std::ranges::count(text, '"') % 2 == 0;
 }
 
 }  // namespace

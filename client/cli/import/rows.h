@@ -89,6 +89,7 @@ class Rows {
     uint64_t headers = 0;     // that came again
     uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
     bool header_of_numbers = false;
+    bool has_rival_separator = false;
     bool has_spare_columns = false;  // at the end of a table without a header
     LineTally wider_rows = {};       // They fill a spare column, so their values have more fields.
     LineTally ordinary_quotes = {};  // in TSV, at the start of a cell

@@ -161,10 +161,20 @@ absl::StatusOr<TableHeader> WrittenHeader(const TableStart& start, const RowForm
                       AsHeader(above->record.cells));
 }
 
+// Whether `header` comes before `rival`, and is directly followed by a row of its own width. Then `rival` is
+// a row that holds the key's name by chance.
+bool HeadsARow(const TableStart& start, const TableHeader& header, const TableHeader& rival) {
+  const bool is_title = header.end == rival.offset && header.style.separator == rival.style.separator;
+  if (header.offset >= rival.offset || is_title || header.names.size() < 2) return false;
+  const Cells next = ParseRecord(start.text().substr(header.end), header.style).cells;
+  return FilledWidth(next) == header.names.size();
+}
+
 // How well a reading explains a table without a header.
 struct Fit {
   size_t columns = 0;
   size_t width = 0;  // including spare columns
+  size_t fits = 0;
   size_t misfits = 0;
   bool is_valid = true;  // CSV by RFC 4180, or TSV
 
@@ -193,17 +203,16 @@ std::optional<Fit> FitOf(const Reading& reading, const RowForm& form) {
     fit.width = first->record.cells.size();
     fit.columns = ColumnsInUse(reading.records, fit.width, form);
   }
-  bool any_fits = false;
   for (const RecordAhead& row : reading.records) {
     const size_t filled = FilledWidth(row.record.cells);
     const bool fits = filled <= fit.columns && fit.columns <= row.record.cells.size();
-    any_fits = any_fits || fits;
+    if (fits) ++fit.fits;
     if (!fits && (filled > 0 || !row.record.valid())) ++fit.misfits;
     if (row.record.has_bare_quote && reading.style.quotes && reading.style.separator != '\t')
       fit.is_valid = false;
   }
   fit.is_valid = fit.is_valid && fit.misfits == 0;
-  return any_fits && fit.columns > 1 ? std::optional(fit) : std::nullopt;
+  return fit.fits > 0 && fit.columns > 1 ? std::optional(fit) : std::nullopt;
 }
 
 // The reading that fits best. A tie is refused, because a wrong choice would store wrong keys.
@@ -243,6 +252,10 @@ absl::StatusOr<TableHeader> GivenHeader(const TableStart& start, RowForm& form) 
     if (!header.text.empty()) header.text += style.separator;
     header.text += '"' + absl::StrReplaceAll(name, {{"\"", "\"\""}}) + '"';
   }
+  header.has_rival = std::ranges::any_of(start.readings(), [&](const Reading& reading) {
+    const std::optional<Fit> other = FitOf(reading, form);
+    return reading.style.separator != header.style.separator && other && other->misfits == 1;
+  });
   header.text.append(header.spare_names.size(), style.separator);
   if (form.columns.empty() && form.key.empty() && form.key_template.empty()) {
     form.key = "1";
@@ -300,9 +313,13 @@ absl::Status CheckHeaderIsNoRow(TableHeader& header, const RowForm& form) {
 absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form) {
   absl::StatusOr<TableHeader> header =
       form.HasHeader() ? WrittenHeader(start, form, Spelling::kExact) : GivenHeader(start, form);
-  // The exact spelling goes first, so that a title "Key" does not hide the header below it.
-  if (form.HasHeader() && (!header.ok() || !CheckColumns(*header, form).ok()))
-    header = WrittenHeader(start, form, Spelling::kAnyCase);
+  if (form.HasHeader()) {
+    // The exact spelling goes first, so that a title "Key" does not hide the header below it.
+    absl::StatusOr<TableHeader> loose = WrittenHeader(start, form, Spelling::kAnyCase);
+    if (!header.ok() || !CheckColumns(*header, form).ok() ||
+        (loose.ok() && HeadsARow(start, *loose, *header)))
+      header = std::move(loose);
+  }
   if (!header.ok()) return header;
   header->style.quotes = !form.no_quotes;
   if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;

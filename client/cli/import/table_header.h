@@ -13,7 +13,8 @@
 namespace gyre::cli {
 
 inline constexpr char kNotUtf8[] =
-    "is not UTF-8: if it is Latin-1 or was saved on Windows, add --encoding WINDOWS-1252";
+    "is not UTF-8: if it is Latin-1 or was saved on Windows, import the original file with --encoding "
+    "WINDOWS-1252";
 
 struct TableHeader {
   CellStyle style;
@@ -27,6 +28,7 @@ struct TableHeader {
   size_t end = 0;           // offset of the first row
   uint64_t line = 0;        // number of the first row's line
   size_t title_lines = 0;   // lines above the header that are not blank
+  bool has_rival = false;   // Another separator fits all rows but one, which may be damaged.
   bool of_numbers = false;  // so it may be a row
 };
 

@@ -41,6 +41,7 @@ class CellRows final : public Rows {
         reader_(input, header_.style, header_.names.size(), header_.line),
         oddities_{.title_lines = header_.title_lines,
                   .header_of_numbers = header_.of_numbers,
+                  .has_rival_separator = header_.has_rival,
                   .has_spare_columns = !form_.HasHeader() && !header_.spare_names.empty()} {}
 
   absl::StatusOr<bool> Next(Row& row) override {

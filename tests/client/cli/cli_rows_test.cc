@@ -146,6 +146,9 @@ TEST_F(RowsTest, AHeaderMayHaveCapitals) {
        {"Key,Value", "KEY,VALUE", "key,Value", "\"Key\",\"Value\",", "Report\n\nKey,Value", "Key\nkey,value"})
     EXPECT_THAT(Read(header + "\na,x\nb,y z\n"), kClean) << header;
   EXPECT_THAT(Read("Key,Value\na,x\nKey,Value\nb,y z\n"), kClean);
+  EXPECT_THAT(Read("Name\tOf\nusers\tid,name,x\n", {.key = "name"}),
+              ElementsAre(R"(users={"Of":"id,name,x"})"));
+  EXPECT_EQ(Read("Name,Type\nage,int\n,\nname,text\ncity,text\n", {.key = "name"}).size(), 3u);
   EXPECT_THAT(Read("Key,Value\nkey,x\n"), ElementsAre("key=x"));
   EXPECT_THAT(Read("ID,Day,Sum\n1,2,3\n", {.key_template = "{id}/{day}"}),
               ElementsAre("1/2={\"Sum\":\"3\"}"));
@@ -260,8 +263,12 @@ TEST_F(RowsTest, TheLinesOfADamagedCellAreNoRows) {
                                           HasSubstr("add --skip-lines 2 --separator , --columns key,value"))))
         << damaged;
   }
-  EXPECT_THAT(Read("key,value\na,\"24\" screen\"\nb,2\n"),
-              ElementsAre(HasSubstr("2: has a quote where"), "b=2"));
+  EXPECT_THAT(Read("key,value\na,\"say \"hi\"\nb,2\n\"\n"), ElementsAre(HasSubstr("line 2 has a quote")));
+  EXPECT_THAT(
+      Read("{\"id\":1,\"x\":0}\n{\"id\":2,\"x\":[\n{\"id\":3}\n]}\n{\"id\":4,\n{\"id\":5,\"x\":0}\n{}",
+           {.key = "id"}),
+      ElementsAre(R"(1={"x":0})", R"(2={"x":[{"id":3}]})", HasSubstr("5: is not JSON"), R"(5={"x":0})",
+                  HasSubstr("7: has no")));
   EXPECT_THAT(Read("key\tvalue\na\t\"open\nb\t2\nprose\n"), ElementsAre(HasSubstr("use --no-quotes")));
   EXPECT_THAT(Read("key,value\n" + std::string(20'000, ',') + "\"x\nb,2\n\"\nc,3\n"),
               ElementsAre("2: has more than 16384 cells", "c=3"));
@@ -305,6 +312,8 @@ TEST_F(RowsTest, JoinedJsonFilesHaveSeveralByteOrderMarks) {
 }
 
 TEST_F(RowsTest, ARejectedRowIsReadAsBefore) {
+  EXPECT_THAT(Read(R"({"text":"{\"key\":\"a\",\"value\":{}}","line":1,"error":"x"})", {.value = "value"}),
+              ElementsAre("a={}"));
   EXPECT_THAT(Read("{\"text\":\"7;A;B\\n\",\"header\":\"id;name;city\\r\\n\",\"key_field\":\"id\",\"value_"
                    "field\":\"city\",\"line\":"
                    "3,\"error\":\"x\"}\n{\"text\":\"{\\\"id\\\":8,\\\"v\\\":1}\",\"key_field\":\"id\","

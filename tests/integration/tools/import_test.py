@@ -131,6 +131,7 @@ class Import(Bulk):
 
     def test_a_suspicious_reading_gets_a_warning(self):
         for table, warning in ((rb'a,say \"hi\"', "backslash that looks like an escape"), (b"a\t\\N", "backslash that looks like an escape"),
+                               (b"a;1,5\nb;2,5;x\nc;3,5\n", "another separator fits"),
                                (b'a\t"Hello" she said', "quote that is not properly closed"), (b"a,x,\n" * 20 + b"b,y,z", "fill an unnamed last column")):
             self.assert_exit(0, self.cluster.cli("import", "-", "--no-header", "--dry-run", stdin=table), warning)
         self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"\\"hi\\" there"'), "a backslash does not escape")
