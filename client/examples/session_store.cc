@@ -1,4 +1,5 @@
-// A store of web sessions: each expires by itself, and lives on while it is used.
+// A store of web sessions. Each expires unless it is used, and a concurrent request never undoes a logout.
+// It needs: gyre keyspace create exact --conflict linearizable
 #include <chrono>
 #include <cstdio>
 #include <gyre/client.h>
@@ -17,18 +18,17 @@ class SessionStore {
     return client_.Put("session:" + id, std::move(user), {.ttl = lifetime_}).status();
   }
 
-  // Who it is, or nullopt when it has ended. Looking at a session makes it live anew.
+  // Returns the user, or nullopt if the session has ended. Restarts the session's lifetime.
   absl::StatusOr<std::optional<std::string>> Touch(const std::string& id) {
-    std::optional<std::string> user;
-    const absl::Status status =
-        client_.Update("session:" + id,
-                       [&user](const std::vector<std::string>& values) -> std::optional<std::string> {
-                         // Two requests that touched it at once left siblings of one text.
-                         if (!values.empty()) user = values.front();
-                         return user;  // nothing there: nothing comes back to life
-                       },
-                       {.ttl = lifetime_});
-    if (!status.ok()) return status;
+    const absl::StatusOr<gyre::GetResult> session = client_.Get("session:" + id);
+    if (!session.ok()) return session.status();
+    if (!session->found()) return std::nullopt;
+    const std::string& user = session->values.front().bytes;
+    // Without the condition, this put would undo a logout that came after the get. If the condition fails,
+    // another request has extended or ended the session, so there is nothing left to do.
+    const absl::Status extended =
+        client_.Put("session:" + id, user, {.ttl = lifetime_, .if_version = session->version()}).status();
+    if (!extended.ok() && !absl::IsAborted(extended)) return extended;
     return user;
   }
 
@@ -43,7 +43,7 @@ class SessionStore {
 
 int main(int argc, char** argv) {
   const std::string endpoint = argc > 1 ? argv[1] : "127.0.0.1:7400";
-  const auto client = gyre::Client::Connect({.endpoints = {endpoint}});
+  const auto client = gyre::Client::Connect({.endpoints = {endpoint}, .keyspace = "exact"});
   if (!client.ok()) return std::fprintf(stderr, "%s\n", client.status().ToString().c_str()), 1;
   SessionStore sessions(*client, std::chrono::seconds(1));
 

@@ -50,6 +50,8 @@ install(FILES ${gyre_files}/systemd/gyre-backup.timer DESTINATION lib/systemd/sy
 install(FILES ${gyre_files}/systemd/gyre-backup.conf DESTINATION lib/sysusers.d COMPONENT cli)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/gyre-cli COMPONENT cli)
 install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/gyre-cli COMPONENT cli)
+install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")\nset(manual \"${CMAKE_INSTALL_DATADIR}/doc/gyre-cli\")" COMPONENT cli)
+install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/linked_files.cmake COMPONENT cli)
 
 # What is installed was built before: packing must not build tests.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)

@@ -136,9 +136,10 @@ class GYRE_EXPORT Client {
   /// `region` of `options` are not used.
   Client(std::shared_ptr<Connection> connection, const Options& options);
 
-  /// Writes a value. Without a context, it replaces the versions that the coordinator holds, and a concurrent
-  /// write stays as a sibling. All clients on one machine use the same coordinator for a key while that node
-  /// is healthy. To be sure of replacing what another machine has just written, pass a context.
+  /// Writes a value. Without a context, it replaces the versions that the coordinator holds. So it usually
+  /// replaces a concurrent write, but leaves one as a sibling if that had another coordinator. All clients on
+  /// one machine use the same coordinator for a key while that node is healthy. To be sure of replacing what
+  /// another machine has just written, pass a context.
   absl::StatusOr<PutResult> Put(std::string key, std::string value, const PutOptions& options = {});
   /// Reads all siblings of the key, and their context. A missing key is not an error.
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
@@ -186,14 +187,15 @@ class GYRE_EXPORT Client {
   /// As DeletePrefix, for the keys that Range finds. Their keyspace is that of `which`, or else of `options`.
   absl::StatusOr<uint64_t> DeleteRange(const RangeOptions& which, const DeleteOptions& options = {});
   /// Reads the key, lets `resolve` make one value of what is there, and writes that with the context of the
-  /// read. A concurrent write is never lost: it stays as a sibling, which the next Update is given. The read
+  /// read. With siblings, a concurrent write is kept, and the next Update is given it. In a last-write-wins
+  /// keyspace, one of two concurrent updates is lost. The read
   /// and the write are retried like any get and put. If the write's outcome stays unknown, the update does
   /// not start over, because that could apply the change twice. The value keeps its expiry, unless `options`
   /// or the keyspace give a ttl. `resolve` runs on the calling thread, and may make other calls. If it
   /// throws, nothing is written. On a popular key, set UpdateOptions::retry_at_sibling_limit.
   ///
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
-  /// again, until the timeout; then ABORTED.
+  /// again, until the timeout; then ABORTED. So `resolve` must not carry results over from an earlier call.
   absl::Status Update(std::string key, const Resolver& resolve, const UpdateOptions& options = {});
   /// Keeps a copy of some keys fresh: calls `take` with each of them, and again with its latest state when it
   /// has changed. Steps in between may be left out, and expiry makes no event. docs/using/watching.md has
@@ -251,8 +253,8 @@ class GYRE_EXPORT Client {
   /// answered.
   std::chrono::milliseconds ClockDrift() const;
   /// An estimate of the cluster's time, in milliseconds since 1970, from which to count `not_after_ms`
-  /// without a read. It is this machine's time of day until a node has answered. It may be off by ClockDrift,
-  /// and by more after a step of some clock, until a linearizable write has corrected it.
+  /// without a read. It is this machine's time of day until a node has answered. Afterwards it comes from
+  /// the nodes' clocks, and may be off by ClockDrift, or by more just after those were stepped.
   uint64_t ClusterTimeMs() const;
   /// The region that gets this client's calls. Unless Options::region names it, it is empty until a node has
   /// answered, and in a cluster that has named none. A put that another client repeats with the same write id

@@ -1,6 +1,8 @@
 """The SDK as a package: installed, and linked by an application outside the tree, by CMake and by pkg-config."""
 
+import concurrent.futures
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -14,6 +16,7 @@ from pages import blocks, read
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 BUILD = os.path.dirname(os.path.abspath(GYRED))
 APPLICATION = os.path.join(ROOT, "tests", "integration", "programs", "application")
+SESSION_RACES = os.path.join(ROOT, "tests", "integration", "programs", "sdk", "session_races.cc")
 BUILD_SECONDS = 240
 
 SAID = {
@@ -89,6 +92,36 @@ class Package(ClusterTest):
             self.nodes[0].put(key, b"yes")
         said = {name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}
         self.assertEqual({name: re.sub(r"\d+\.\d{6}", "SECONDS", text) for name, text in said.items()}, SAID)
+        self.examples_keep_their_promises(build)
+
+    def examples_keep_their_promises(self, build):
+        """With several copies of each at once, and a node that is killed when they have begun."""
+        def outputs(program):
+            return [pool.submit(self.tool, os.path.join(build, program), self.nodes[0].address) for _ in range(3)]
+
+        self.tool("g++", "-std=c++20", f"-I{self.prefix}/include", f"-I{ROOT}", SESSION_RACES, "-o", os.path.join(build, "races"),
+                  f"-Wl,-rpath,{self.lib}", *shlex.split(self.tool("env", f"PKG_CONFIG_PATH={self.lib}/pkgconfig", "pkg-config", "--libs", "gyre")))
+        self.assert_exit(0, self.cluster.cli("-k", "exact", "delete", "requests:ada"))
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:
+            running = {name: outputs(name) for name in ("races", "hello", "rate_limiter", "leader_election", "pipeline", "fresh_settings")}
+            self.nodes[2].kill()
+            running |= {name: outputs(name) for name in ("first_steps", "shopping_cart", "prometheus")}
+            said = {name: [each.result() for each in copies] for name, copies in running.items()}
+        self.assertEqual(said["races"], ["0 of 100 logouts were undone\n"] * 3)
+        self.assertCountEqual(re.findall(r"admitted, (\d)", "".join(said["rate_limiter"])), "210")
+        for name in ("leader_election", "pipeline", "fresh_settings"):
+            self.assertEqual(said[name], [SAID[name]] * 3)
+        self.assertTrue(all("milk" in line for text in said["hello"] + said["first_steps"] for line in text.split()))
+        # Each copy removes the milk that it has added, and another copy may add it again.
+        self.assertEqual([set(text.split()) - {"milk"} for text in said["shopping_cart"]], [{"bread", "eggs"}] * 3)
+        self.assertEqual([re.findall(r"_count{.*} (\d)", text) for text in said["prometheus"]], [["1", "2"]] * 3)
+
+    def test_the_links_of_the_installed_manual_lead_to_files(self):
+        top = pathlib.Path(self.prefix, "share/doc/gyre-cli")
+        links = [page.parent / link for page in [top / "README.md", *top.glob("docs/**/*.md")]
+                 for link in re.findall(r"\]\(([^)#: ]+)[)#]", page.read_text())]
+        self.assertGreater(len(links), 500)
+        self.assertEqual([link for link in links if not link.exists()], [])
 
     def test_the_pieces_of_the_guide_compile(self):
         pieces = blocks(read("docs/using/client.md"), "cpp")[1:]
