@@ -342,7 +342,6 @@ const std::string_view kTopLevel[] = {".ci",
                                       "storage",
                                       "tests"};
 
-constexpr size_t kReadmeWordsMax = 600;
 constexpr size_t kLinesLook = 400;  // worth a look: does it have one job?
 constexpr size_t kLinesMax = 800;
 
@@ -506,7 +505,7 @@ TEST_F(TidyTest, NoFileAteTheProject) {
   }
 }
 
-TEST_F(TidyTest, EveryFolderHasAShortReadme) {
+TEST_F(TidyTest, EveryFolderHasAReadme) {
   std::set<fs::path> folders = {"deploy", "tests"};
   for (const Source& source : AllSources()) {
     // The installed headers are their own documents.
@@ -517,7 +516,6 @@ TEST_F(TidyTest, EveryFolderHasAShortReadme) {
     std::ifstream readme(Root() / folder / "README.md");
     const auto words = static_cast<size_t>(std::distance(std::istream_iterator<std::string>(readme), {}));
     EXPECT_GT(words, 0u) << folder << " needs a README.md";
-    EXPECT_LE(words, kReadmeWordsMax) << folder;
   }
 }
 

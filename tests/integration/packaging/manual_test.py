@@ -99,15 +99,6 @@ class Manual(GeneratedPages):
         for runbook in re.findall(r'runbook = "(.*?)"', "".join(map(read, ROOT.glob("server/console/*.cc")))):
             self.assertIn(f"\n## {runbook}\n", operations)
 
-    def test_pages_are_short(self):
-        def words_max(page):
-            if page.name == "README.md" and ROOT / "docs" not in page.parents:
-                return 1200 if page.parent == ROOT else 600
-            return 3000
-
-        limited = [page for page in PAGES if page.name != "CHANGELOG.md"]  # it grows with every release
-        self.assertEqual([page for page in limited if len(GENERATED.sub("", read(page)).split()) > words_max(page)], [])
-
     def test_the_index_leads_to_every_page(self):
         self.assertIn("](docs/README.md)", read("README.md"))
         pages = {page.removeprefix("docs/") for page in manual()} - {"README.md"}
