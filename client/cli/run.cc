@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -157,8 +158,11 @@ class Program {
       session_.FailUsage(what + "; see gyre " + HelpFor(what));
     }
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+      const bool is_full = errno == ENOSPC || errno == EDQUOT;
       EndIfNobodyReads();
-      session_.Fail(kOtherFailure, "DATA_LOSS", "cannot write the output");
+      session_.Fail(
+          kOtherFailure, is_full ? "RESOURCE_EXHAUSTED" : "DATA_LOSS",
+          is_full ? "cannot write the output, because its device is full" : "cannot write the output");
     }
     return session_.exit_code;
   }

@@ -28,7 +28,8 @@ void CheckOffsets(Checkup& checkup) {
     Finding finding = {
         .cause = node.id() + " is " + RoundedDuration(std::abs(offset_ms)) +
                  (offset_ms > 0 ? " ahead of" : " behind") + " the other nodes.",
-        .impact = "They coordinate its writes. Values that are read through it can expire early or late.",
+        .impact =
+            "Other nodes coordinate its writes. Values that are read through it can expire early or late.",
         .steps = {{"Synchronise the clock. If it is already correct, fix the other clocks:",
                    {OnHost(node, "sudo timedatectl set-ntp true")}}},
         .runbook = kClocksRunbook,

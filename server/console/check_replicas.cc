@@ -35,9 +35,9 @@ std::string FateOfWrites(const Checkup& checkup) {
       checkup.Where([](const v1::Node& node) { return node.member() && !IsReadable(node); });
   if (const std::string exposed = checkup.KeysThatAre(&Quorums::exposed); !exposed.empty()) {
     const bool all_up = std::ranges::all_of(missing, [](const v1::Node* node) { return IsUp(*node); });
-    return "Some writes to " + exposed +
-           (all_up ? " may have been only in the lost stores."
-                   : " may be only on nodes that are down: keep their disks.");
+    return "Recent writes to " + exposed +
+           (all_up ? " may have existed only in the lost stores."
+                   : " may exist only on the down nodes, so keep their disks.");
   }
   if (std::ranges::any_of(checkup.quorums, [&](const Quorums& each) {
         return each.sloppy && std::ssize(missing) >= each.write_quorum;
@@ -51,7 +51,7 @@ std::string FateOfWrites(const Checkup& checkup) {
   };
   if (!damaged.empty() || std::ranges::any_of(checkup.survey.status.leavers(), may_hold_data))
     return "Another node is damaged, or has left without handing its data over: keep all disks.";
-  return "No write is lost, unless it used a lower W than its keyspace has now.";
+  return "Writes acknowledged at their keyspace's current W are safe.";
 }
 
 std::string ImpactOfMissingCopies(const Checkup& checkup) {

@@ -160,8 +160,8 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       ->transform(NodeName());
   command.add_flag(
       "--skip-down", options.skip_down,
-      "Skip nodes that stay down, provided that the others hold every acknowledged write. The exception "
-      "is a whole region that is down, which is always skipped. If writes may be missing, exit with 1");
+      "Leave out nodes that are down, if the others hold every acknowledged write. A region that is entirely "
+      "down is left out in any case; the exit code is then 1 if writes may be missing");
   AddDuration(command, "--wait", flags->wait_ms,
               "How long to wait for a node that is down. By default, the backup waits one request timeout "
               "for a node that is down at the start, and 5m for one that fails later");

@@ -249,7 +249,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       "  linearizable     The replicas agree on an order. Conditions, locks and counters need this.\n\n"
       "The keys of a partition are stored together and in order, so that gyre range can read them. You "
       "cannot change --conflict or the partitioning later.",
-      {{"Keep sessions for a day", "gyre keyspace create sessions --conflict last-write-wins --ttl 1d"},
+      {{"Keep sessions for a day", "gyre keyspace create sessions --conflict linearizable --ttl 1d"},
        {"Keep the keys alice/1, alice/2, ... together", "gyre keyspace create inbox --partition-until /"}});
   create->callback([&session, flags, create, encoded] {
     KeyspaceInfo made;

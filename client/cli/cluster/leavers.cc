@@ -45,13 +45,14 @@ std::string LeaverText(const Leaver& leaver) {
   }
   if (leaver.handed_over) return name + " has left and handed over all that it had: it may be stopped";
   if (leaver.node.state == "up") {
-    const std::string hints =
-        leaver.node.hints_held == 0 ? "" : ", " + std::to_string(leaver.node.hints_held) + " hints among it";
-    return name + " has left and hands over what only it has" + hints + ": do not stop it yet";
+    const std::string hints = leaver.node.hints_held == 0
+                                  ? ""
+                                  : ", " + std::to_string(leaver.node.hints_held) + " hints among them";
+    return name + " has left, and is handing over writes that only it holds" + hints + ": do not stop it yet";
   }
   return name +
-         " has left and is down: what only it has is handed over if it is started again within an hour; it "
-         "then ends by itself. If it is gone for good, gyre cluster give-up " +
+         " has left and is down. Start it within an hour to recover writes that only it holds; it "
+         "then exits by itself. If it is permanently lost, gyre cluster give-up " +
          leaver.node.id + " ends the wait";
 }
 

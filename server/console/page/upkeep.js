@@ -71,7 +71,7 @@ export const Hints = ({ cluster }) => html`<${Upkeep} cluster=${cluster} title="
   columns=${[number("Hints for it", (node) => node.hints_owed), number("Hints it holds", (node) => node.hints_held), lasting("Holding for", "hints_held", cluster)]} />`;
 
 export const Deletes = ({ cluster }) => html`<${Upkeep} cluster=${cluster} title="Tombstones" command=${["status"]} charts=${["collectible", "stored"]}
-  about="Tombstones and expired values are erased once all replicas have seen them. Some node is always the last, which is normal."
+  about="Tombstones and expired values are erased once all replicas have seen them. A short delay is normal."
   figures=${{
     "Collected up to": cluster.cut_lag_ms === undefined ? "nothing yet" : `${duration(cluster.cut_lag_ms)} ago`,
     "Rows to be collected": total(cluster, "collectible"), "Nodes waited for": count(Object.keys(cluster.cut_blockers).length),

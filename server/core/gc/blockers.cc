@@ -41,15 +41,15 @@ const char* WhyAbsent(const Turn& turn, NodeId node, const Report* report) {
 
 void AddFormerMembers(const Turn& turn, std::vector<GcBlocker>& blockers) {
   for (const NodeId node : turn.layouts.leaving) {
-    blockers.push_back({node, turn.Up(node)
-                                  ? "it has left, and hands over what only it has"
-                                  : "it was removed while it was down, and may come back for an hour to hand "
-                                    "over what only it has; gyre cluster give-up ends the wait"});
+    blockers.push_back(
+        {node, turn.Up(node) ? "it has left, and is handing over writes that only it holds"
+                             : "it was removed while it was down, and has an hour to return and hand over "
+                               "writes that only it holds; gyre cluster give-up ends the wait"});
   }
   for (const NodeId node : turn.layouts.turned_back) {
     blockers.push_back({node,
                         std::string(frozen::kJoinAborted) +
-                            ", and it hands over what only it has. It needs a link to each "
+                            ", and it is handing over writes that only it holds. It needs a link to each "
                             "member. Stopping it ends the wait, and gives that data up",
                         GcBlocker::Kind::kJoinAborted});
   }

@@ -63,7 +63,7 @@ TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatIsDown) {
   leaver().mutable_node()->set_state(v1::Node::DOWN);
   leaver().mutable_node()->set_state_ms(60'000);
   ASSERT_EQ(Apply({}), kDone) << err;
-  EXPECT_THAT(out, HasSubstr("what only it has is handed over if it is started again within an hour"));
+  EXPECT_THAT(out, HasSubstr("Start it within an hour to recover writes that only it holds"));
   EXPECT_THAT(out, HasSubstr("gyre cluster give-up 000000000000000a ends the wait"));
 }
 
@@ -89,7 +89,8 @@ TEST_F(LeaversTest, MovesAndStatusSayWhenTheyMayBeStopped) {
   for (const char* const command : {"moves", "status"}) {
     leaver().set_handed_over(false);
     ASSERT_EQ(Gyre({"cluster", command}), kDone) << err;
-    EXPECT_THAT(out, HasSubstr("hands over what only it has, 12 hints among it: do not stop it yet"));
+    EXPECT_THAT(
+        out, HasSubstr("is handing over writes that only it holds, 12 hints among them: do not stop it yet"));
     leaver().set_handed_over(true);
     ASSERT_EQ(Gyre({"cluster", command}), kDone) << err;
     EXPECT_THAT(out, HasSubstr("it may be stopped"));

@@ -77,8 +77,8 @@ TEST_F(StatusScreen, OneNodeDown) {
 Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 
 Problem: db-3 is down (began 12s ago).
-  db-1 cannot reach it. No write is lost, unless it used a lower W than its keyspace has now. 100%
-  of the keys have 2 of 3 copies.
+  db-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100% of the keys
+  have 2 of 3 copies.
   Restart it, and it catches up automatically:
       ssh db-3 sudo systemctl restart gyred
   If it is permanently lost, declare it dead. The status then shows how to replace it:
@@ -103,8 +103,8 @@ Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the 
 "default".
 
 Problem: 2 nodes are down: db-2, db-3 (began 12s ago).
-  db-1 cannot reach them. Some writes to 100% of the keys in keyspace "default" may be only on nodes
-  that are down: keep their disks. 100% of the keys have 1 of 3 copies.
+  db-1 cannot reach them. Recent writes to 100% of the keys in keyspace "default" may exist only on
+  the down nodes, so keep their disks. 100% of the keys have 1 of 3 copies.
   Restart them, and they catch up automatically:
       ssh db-2 sudo systemctl restart gyred
       ssh db-3 sudo systemctl restart gyred
@@ -155,9 +155,8 @@ TEST_F(StatusScreen, Refill) {
 Recovering: 3 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 
 Under way: db-2 is refilling its store (began 3m20s ago).
-  A store that was lost or rebuilt serves no reads in a range until it has fetched that range. No
-  write is lost, unless it used a lower W than its keyspace has now. 100% of the keys have 2 of 3
-  copies.
+  A store that was lost or rebuilt serves no reads in a range until it has fetched that range.
+  Writes acknowledged at their keyspace's current W are safe. 100% of the keys have 2 of 3 copies.
   Keep all other nodes up until that ends. To see the time left:
       gyre cluster moves
 

@@ -128,7 +128,7 @@ class InABrowser(unittest.TestCase):
         self.browser.sees("Copied")
         second.kill()
         self.names("2 nodes are down", "Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum",
-                   'writes to 100% of the keys in keyspace "default" may be only on nodes that are down')
+                   'writes to 100% of the keys in keyspace "default" may exist only on the down nodes')
         third.kill()
         self.names("No node answers.")
         cluster.start()

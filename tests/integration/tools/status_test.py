@@ -19,8 +19,8 @@ ONE_DOWN = """\
 Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 
 Problem: node-3 is down.
-  node-1 cannot reach it. No write is lost, unless it used a lower W than its keyspace has now. 100%
-  of the keys have 2 of 3 copies.
+  node-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100% of the
+  keys have 2 of 3 copies.
   Restart it, and it catches up automatically:
       deploy/local start 3
   If it is permanently lost, declare it dead. The status then shows how to replace it:
@@ -31,8 +31,8 @@ Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the 
 "default".
 
 Problem: 2 nodes are down: node-2, node-3.
-  node-1 cannot reach them. Some writes to 100% of the keys in keyspace "default" may be only on
-  nodes that are down: keep their disks. 100% of the keys have 1 of 3 copies.
+  node-1 cannot reach them. Recent writes to 100% of the keys in keyspace "default" may exist only
+  on the down nodes, so keep their disks. 100% of the keys have 1 of 3 copies.
   Restart them, and they catch up automatically:
       deploy/local start 2
       deploy/local start 3

@@ -119,10 +119,10 @@ void Succession::PersistLayout(MembershipOutbox& out) const {
       ", " + std::to_string(layout.members.size()) + " members, " + std::to_string(layout.keyspaces.size()) +
       " keyspaces" +
       (known_.view()->ring.IndexOf(known_.self()) >= 0 ? "." : "; this node is not among the members.") +
-      (known_.moves.moving() ? " Data moves to it from that of epoch " +
-                                   std::to_string(known_.moves.other()->layout.epoch) + "."
-                             : ""));
-  if (!layout.given_up.empty()) out.log.back() += " Given up for good: " + NodeNames(layout.given_up) + ".";
+      (known_.moves.moving()
+           ? " Rebalancing from epoch " + std::to_string(known_.moves.other()->layout.epoch) + "."
+           : ""));
+  if (!layout.given_up.empty()) out.log.back() += " Declared dead: " + NodeNames(layout.given_up) + ".";
 }
 
 void Succession::LearnSteps(const std::vector<control::MemberStep>& steps) {

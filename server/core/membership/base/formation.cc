@@ -177,8 +177,8 @@ std::string Formation::Obstacle(const Known& known) const {
     return known_names +
            ", but their weights make no ring: no cluster is formed. Choose weights of 1 or little more.";
   }
-  return known_names + " of the " + expect +
-         " that cluster.bootstrap_expect asks for; waiting to hear from all.";
+  return "The cluster needs " + expect + " nodes to form (cluster.bootstrap_expect). Found " +
+         std::to_string(known.size()) + ": " + NamesOf(Listed(known)) + "; waiting to hear from all.";
 }
 
 }  // namespace gyre

@@ -97,7 +97,8 @@ TEST(Forming, WaitsForAll) {
   cluster.Start(1);
   cluster.Run(Seconds(30));
   EXPECT_EQ(cluster[0].view(), nullptr);
-  EXPECT_EQ(LogLinesWith(cluster.node(0), "2 nodes are known"), 1) << "said once, not each second";
+  EXPECT_EQ(LogLinesWith(cluster.node(0), "(cluster.bootstrap_expect). Found 2: "), 1)
+      << "said once, not each second";
   const uint64_t ticket = cluster.Create(0, Seconds(1));
   EXPECT_EQ(cluster.AnswerTo(ticket)->code(), absl::StatusCode::kUnavailable);
   cluster.Start(2);
