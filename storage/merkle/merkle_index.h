@@ -9,14 +9,16 @@
 //   2. From time to time the store saves a *snapshot* of each tree, with the number of the last commit.
 //   3. The constructor loads the snapshots, and adds the notes that have higher numbers.
 //   4. If a note is missing, the next one names a number that was not seen. All leaves are then put *in
-//      doubt*. So are those of a keyspace that has rows but no snapshot.
+//      doubt*. So are those of a keyspace that has rows but no snapshot. If the last note is lost, so are its
+//      rows.
 //   5. RecountSome computes the leaves in doubt from their rows, while the node serves.
 //
-// A failed commit may or may not take effect at the next crash. So its leaves are put in doubt three times:
-// in memory at once, in the next note, and in every later snapshot of this run.
+// A failed commit may still be in the log, and be replayed after a crash. So its leaves are put in doubt
+// three times: in memory at once, in the next note, and in every later snapshot of this run.
 //
-// Two replicas compare sums of token ranges (range_sum.h), and then of parts of a leaf (row_blocks.h);
-// server/core/repair/exchange/comparison.h has that protocol.
+// To find a differing key, two replicas compare the sums of a token range (range_sum.h). They split a range
+// that differs, and compare again, down to parts of a leaf (row_blocks.h). For a small part that differs,
+// they exchange the keys and hashes of its rows. server/core/repair/exchange/comparison.h has the protocol.
 //
 // Source: DeCandia et al., "Dynamo", section 4.7.
 #pragma once

@@ -1,12 +1,12 @@
 // Sums of parts of a Merkle leaf.
 //
-// With a billion rows a leaf holds 15,000, and a partition puts millions into one. Two things need less than
-// a whole leaf: a token range whose edge cuts it, and anti-entropy that looks for one row in it. So a leaf is
-// cut into *blocks* of about 1,000 rows or 1 MiB. A block is read once, when it is first asked for. From then
-// on commits keep its sum, until it is pushed out of memory.
+// With a billion rows a leaf holds 15,000, and a large partition of keys puts millions into one. Two things
+// need less than a whole leaf: a token range whose edge cuts it, and anti-entropy that looks for one row in
+// it. So a leaf is cut into *blocks* of about 1,000 rows or 1 MiB. A block is read once, when it is first
+// asked for. From then on commits keep its sum, until it is pushed out of memory.
 //
-// A block ends behind a row whose key has a rare hash. So replicas with the same rows cut alike, and each
-// finds the blocks that the other asks for in its memory.
+// A block ends after a row whose key's hash meets a rare condition. So replicas with the same rows cut alike,
+// and each finds the blocks that the other asks for in its memory.
 //
 // Threads: any; Committing and Committed from the one that commits. Errors: as Engine::Scan.
 #pragma once

@@ -37,7 +37,9 @@ enum class Witnesses : uint8_t {
 };
 
 // Where a node stands in its life as a member. Every node derives this from its layouts; it is never stored.
-// A plan starts each rebalance, and the arrows out of kJoining and kLeaving are its end or its abort.
+// A *plan* is a requested change of the members. The *voters*, which the layout names, agree on its
+// layout by Paxos, and that starts a rebalance. The arrows out of kJoining and kLeaving are its end, which
+// the nodes reach by themselves once the rows are copied, or its abort, which the voters decide.
 //
 //   kNonMember ──▶ kJoining ──▶ kNormal ◀──▶ kLeaving ──▶ kLeft
 //       ▲              │
@@ -65,7 +67,8 @@ struct Layouts {
   bool reads_other = false;   // reads go by `other`, which is complete; REQUIRES: other
   std::vector<NodeId> acked;  // sorted; members (of both) known to have acked `view`
   bool all_acked = false;     // enough of them, so that what moves may be fetched
-  // Sorted; no members any more, but they may still hold what nobody else has (former_members.h).
+  // Sorted. These nodes are kLeft, not kLeaving, but may still hold the only copy of a write
+  // (former_members.h).
   std::vector<NodeId> leaving;
   // After a start: somebody who knows has said that this node still belongs to the cluster, or nobody could
   // be asked. Until then it answers no clients (local_member.h), nor while another process of it is

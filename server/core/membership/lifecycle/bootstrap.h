@@ -3,8 +3,8 @@
 // To form a cluster of K nodes (cluster.bootstrap_expect):
 //
 //   1. The node greets its seeds, and learns of further nodes from them (gossip/gossip.h).
-//   2. When it knows exactly K new nodes, Form promises to found a cluster with that set. The promise is
-//      durable, and a node makes only one (base/formation.h).
+//   2. When it knows exactly K new nodes, counting itself, Form promises to found a cluster with that set.
+//      With more it waits. The promise is durable, and a node makes only one (base/formation.h).
 //   3. When it has heard the same promise from all K, it computes the first layout. All get the same result.
 //
 // To join an existing cluster:
@@ -12,9 +12,8 @@
 //   1. A member answers the node's greeting, or greets it. From then on the node never forms a cluster.
 //   2. The node asks that member for the layout, and adopts it. Bootstrap ends here: the node is a non-member
 //      (MemberState in layout/layouts.h).
-//   3. An operator's plan, or cluster.auto_join, adds the node to the next layout. It then fetches its rows
-//   in
-//      a rebalance (base/moves.h, movement/rebalance.h), and is a normal member when that ends.
+//   3. An operator's plan, or cluster.auto_join, adds the node to the next layout. It then fetches its
+//      rows in a rebalance (base/moves.h, movement/rebalance.h), and is a normal member when that ends.
 //
 // Without cluster.bootstrap_expect, K is 1. But a node with seeds was probably meant to join them, and a
 // cluster of its own would acknowledge writes that they never get. So it first listens for kPatience.
@@ -38,7 +37,7 @@ class Bootstrap {
  public:
   static constexpr Micros kPatience = Seconds(5);
   // A node that is its own only seed listens, too. Its host may have been reinstalled, and then the members
-  // greet it within a second. It waits less, so that it founds the cluster if others start with it.
+  // greet it within a second. It waits less than the others, so that it founds the cluster and they join.
   static constexpr Micros kPatienceOfOnlySeed = Seconds(3);
 
   struct Options {

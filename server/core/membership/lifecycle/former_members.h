@@ -51,7 +51,7 @@ class FormerMembers {
   std::vector<NodeId> NextToTell();
 
  private:
-  //   kAwaited ──▶ kHandedOver      After kPatience, a node in either stage is forgotten.
+  //   kAwaited ──▶ kHandedOver      In either stage, a node is forgotten after kPatience of silence.
   enum class Stage : uint8_t { kAwaited, kHandedOver };
   struct Entry {
     Stage stage = Stage::kAwaited;

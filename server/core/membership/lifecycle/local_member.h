@@ -14,11 +14,12 @@
 //   1. C hands over the rows and hints that it still has (movement/range_cleanup.h). Some may be last copies.
 //   2. C records durably that it has finished, and announces that to the members, which have been waiting for
 //      it (former_members.h).
-//   3. When a member repeats the announcement, or after five seconds, C logs that it may be stopped.
+//   3. When a member echoes the announcement in its gossip, or after five seconds, C logs that it may be
+//   stopped.
 //
-// If C learns of its removal only afterwards, it takes the same steps, but serves no clients, and exits by
-// itself. If C was declared dead, it exits at once: its rows may predate deletes that the others have
-// forgotten.
+// If C was down during its removal, it takes the same steps at its next start, but serves no clients, and
+// exits by itself. If C was declared dead, it exits at once: its rows may predate deletes that the others
+// have forgotten.
 #pragma once
 
 #include <absl/status/status.h>
