@@ -73,6 +73,17 @@ TEST_F(Outliers, WithoutProofAThirdOfTheMembersIsEjectedAtMost) {
   }
 }
 
+TEST_F(Outliers, ANewFailureTakesThePlaceOfAnOldOne) {
+  detector.SetMembers(3);
+  detector.Eject(0, Access::kWrite, kFailedAlone, now);
+  now += 999ms;
+  detector.Eject(1, Access::kWrite, kFailedAlone, now);
+  EXPECT_EQ(std::pair(IsEjected(0), IsEjected(1)), std::pair(true, false));
+  now += 1ms;
+  detector.Eject(1, Access::kWrite, kFailedAlone, now);
+  EXPECT_EQ(std::pair(IsEjected(0), IsEjected(1)), std::pair(false, true));
+}
+
 TEST_F(Outliers, ACallThatIsServedBlamesTheOtherNodesWithoutAnExcuse) {
   CallFaults faults;
   faults.Add(0, /*is_excused=*/false);

@@ -28,16 +28,28 @@ void OutlierDetector::Eject(PeerId node, Access access, Evidence evidence, TimeP
   const absl::MutexLock lock(&mutex_);
   ForgetOld(now);
   if (FindEjected(node, access) != nullptr) return;
-  if (evidence == Evidence::kFailedAlone) {
-    const auto unproven = std::ranges::count_if(outliers_, [&](const auto& each) {
-      return each.first.second == access && each.second.is_ejected() && each.second.evidence == evidence;
-    });
-    if (members_ < 2 || static_cast<size_t>(unproven) >= std::max<size_t>(1, members_ / 3)) return;
-  }
+  if (evidence == Evidence::kFailedAlone && !MakeRoomForUnproven(access, now)) return;
   const auto [found, is_new] = outliers_.try_emplace({node, access});
   const TimePoint::duration interval = is_new ? kIntervalFirst : Doubled(found->second.interval);
-  found->second = {State::kEjected, evidence, interval, now + interval};
+  found->second = {State::kEjected, evidence, interval, now + interval, now};
   any_ejected_ = true;
+}
+
+// A has recovered, but its next trial is seconds away. If B fails now, A's old failure must not protect B.
+bool OutlierDetector::MakeRoomForUnproven(Access access, TimePoint now) {
+  if (members_ < 2) return false;
+  size_t unproven = 0;
+  Outlier* oldest = nullptr;
+  for (auto& [key, outlier] : outliers_) {
+    if (key.second != access || !outlier.is_ejected() || outlier.evidence != Evidence::kFailedAlone) continue;
+    ++unproven;
+    if (oldest == nullptr || outlier.ejected_at < oldest->ejected_at) oldest = &outlier;
+  }
+  if (oldest == nullptr || unproven < members_ / 3) return true;
+  if (now < oldest->ejected_at + kIntervalFirst) return false;
+  oldest->state = State::kReadmitted;
+  oldest->time = now;
+  return true;
 }
 
 void OutlierDetector::Readmit(PeerId node, Access access, TimePoint now) {

@@ -48,7 +48,8 @@ class OutlierDetector {
     kFailedAlone,      // No other node was asked, so the whole cluster may be at fault.
   };
 
-  // kFailedAlone ejects at most a third of the members, but one of two.
+  // kFailedAlone ejects at most a third of the members, but one of two. Beyond that, it takes the place of
+  // the oldest such ejection, if that has lasted for kIntervalFirst.
   void SetMembers(size_t members);
   void Eject(PeerId node, Access access, Evidence evidence, TimePoint now);
   void Readmit(PeerId node, Access access, TimePoint now);
@@ -69,11 +70,13 @@ class OutlierDetector {
     Evidence evidence = Evidence::kServedElsewhere;
     TimePoint::duration interval = kIntervalFirst;
     TimePoint time;  // When the next trial is due, or when it was readmitted.
+    TimePoint ejected_at;
 
     bool is_ejected() const { return state != State::kReadmitted; }
   };
 
   Outlier* FindEjected(PeerId node, Access access) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool MakeRoomForUnproven(Access access, TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForgetOld(TimePoint now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::atomic<bool> any_ejected_ = false;
