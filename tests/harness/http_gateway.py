@@ -38,7 +38,8 @@ class Gateway:
         self.port = free_ports(1)[0]
         self.url = f"http://127.0.0.1:{self.port}"
         self.log_path = pathlib.Path(cluster.directory, f"http-{self.port}.log")
-        self.command = [*DIE_WITH_PARENT, *through, program, "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}", *flags]
+        self.command = [*DIE_WITH_PARENT, *through, program, "--endpoints", cluster.endpoints(),
+                        "--listen", f"127.0.0.1:{self.port}", *flags]
 
     def __enter__(self):
         with self.log_path.open("wb") as log:

@@ -111,7 +111,7 @@ class InABrowser(unittest.TestCase):
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3).named())
         first, second, third = cluster.nodes
-        said = ["Degraded: 2 of 3 nodes are up.", "node-1 is down", "No write is lost", "100% of the keys have 2 of 3 copies", "s ago",
+        said = ["Degraded: 2 of 3 nodes are up.", "node-1 is down", "current W are safe", "100% of the keys have 2 of 3 copies", "s ago",
                 "deploy/local start 1", f"gyre cluster give-up {id_of(first)}"]
         self.watch(cluster)
         first.kill()
@@ -162,7 +162,7 @@ class InABrowser(unittest.TestCase):
         cluster.create_keyspace("fast", n=3, w=kv_pb2.Replicas(count=1))
         self.watch(cluster)
         cluster.nodes[2].kill()
-        self.names("is down", '100% of the keys in keyspace "fast" may be only on')
+        self.names("is down", '100% of the keys in keyspace "fast" may exist only on')
 
     def test_the_asked_node_is_wiped_and_then_replaced(self):
         cluster = self.enterContext(Cluster(3))
@@ -172,12 +172,12 @@ class InABrowser(unittest.TestCase):
         shutil.rmtree(wiped.data_dir)
         wiped.start()
         wiped.wait_ready()
-        self.browser.sees("is down", "No write is lost", "waits to be added")
+        self.browser.sees("is down", "current W are safe", "waits to be added")
         wait_until("the test's channel is made anew", lambda: answers(wiped))
         wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
         change(cluster, "--replace", f"{old}={id_of(wiped)}", nodes=cluster.nodes[1:], flags=())
         self.names("is being replaced", "the number of copies left is not known")
-        self.assertNotIn("No write is lost", self.browser.text())
+        self.assertNotIn("current W are safe", self.browser.text())
 
     def test_a_full_partition(self):
         cluster = self.enterContext(Cluster(3, {"limits": {"partition_rows": 1000}}))

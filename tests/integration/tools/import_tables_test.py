@@ -98,7 +98,8 @@ class Tables(ClusterTest):
 
     def imported(self, prefix, key_field, text, options):
         """The result of the command, and the keys that it has stored, without the prefix."""
-        result = self.cluster.cli("-k", "tables", "import", "-", "--key-template", f"{prefix}/{{{key_field}}}", *options, stdin=text.encode())
+        result = self.cluster.cli("-k", "tables", "import", "-", "--key-template", f"{prefix}/{{{key_field}}}",
+                                  *options, stdin=text.encode())
         rows = self.nodes[0].kv.Range(kv_pb2.RangeRequest(keyspace="tables", prefix=f"{prefix}/".encode()), timeout=10).rows
         return result, {row.key.decode().split("/", 1)[1]: json.loads(row.values[0].value) for row in rows}
 

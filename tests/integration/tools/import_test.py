@@ -123,18 +123,22 @@ class Import(Bulk):
         options = shlex.split(stopped.stderr.split("from that row, add ")[1].split(" (INVALID_ARGUMENT)")[0])
         resumed = self.cluster.cli("import", "-", "--key-field", "id", *options, stdin=(table % '"').encode())
         self.assertEqual(resumed.stdout, b"imported 2, failed 0\n")
-        self.assertEqual(self.rows(b"q"), {key: [b'{"it\'s a name":"%s"}' % name] for key, name in ((b"q1", b"a"), (b"q2", rb"b\nq7;0"), (b"q3", b"c"))})
+        names = {b"q1": b"a", b"q2": rb"b\nq7;0", b"q3": b"c"}
+        self.assertEqual(self.rows(b"q"), {key: [b'{"it\'s a name":"%s"}' % name] for key, name in names.items()})
         number = b'{"key":41,"value":"Ada"}\n'
         advice = self.cluster.cli("import", "-", stdin=number).stderr.split("not a string: ")[1].split(" takes it")[0]
         self.assert_exit(0, self.cluster.cli("import", "-", *advice.split(), stdin=number))
         self.assertEqual(self.nodes[0].values(b"41"), [b"Ada"])
 
     def test_a_suspicious_reading_gets_a_warning(self):
-        for table, warning in ((rb'a,say \"hi\"', "backslash that looks like an escape"), (b"a\t\\N", "backslash that looks like an escape"),
+        for table, warning in ((rb'a,say \"hi\"', "backslash that looks like an escape"),
+                               (b"a\t\\N", "backslash that looks like an escape"),
                                (b"a;1,5\nb;2,5;x\nc;3,5\n", "another separator fits"),
-                               (b'a\t"Hello" she said', "quote that is not properly closed"), (b"a,x,\n" * 20 + b"b,y,z", "fill an unnamed last column")):
+                               (b'a\t"Hello" she said', "quote that is not properly closed"),
+                               (b"a,x,\n" * 20 + b"b,y,z", "fill an unnamed last column")):
             self.assert_exit(0, self.cluster.cli("import", "-", "--no-header", "--dry-run", stdin=table), warning)
-        self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"\\"hi\\" there"'), "a backslash does not escape")
+        self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"\\"hi\\" there"'),
+                         "a backslash does not escape")
         self.assertNotIn("backslash", self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"{""n"":""\\""""}"').stderr)
         self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b"Zo\xeb\n"), "not UTF-8")
 
