@@ -81,6 +81,8 @@ bool Call::WasLostByForwarder(const AttemptResult& result) {
          !plan_.may_have_effect() && IsRepeatable(history().safety);
 }
 
+bool Call::IsAlmostOver() const { return deadline_ - connection_->Now() < settings_.timeout / 8; }
+
 // For a node's fault that would end the call. Takes from the budget if it returns true. REQUIRES: `tried_`
 // includes that node.
 bool Call::MayRetryAfterFault(const absl::Status& status) {
@@ -89,7 +91,7 @@ bool Call::MayRetryAfterFault(const absl::Status& status) {
   const bool is_safe = ReasonOf(status) == Reason::kDiskFull ||
                        (absl::IsUnknown(status) && first_attempt_ && IsRepeatable(history().safety));
   // An error just before the deadline is the node's own timeout, which suggests overload.
-  if (!is_safe || deadline_ - connection_->Now() < settings_.timeout / 8) return false;
+  if (!is_safe || IsAlmostOver()) return false;
   if (!connection_->Pick(request_, tried_)) return false;
   // Trials are rare anyway, and would use up the budget of a client that makes few calls.
   return history().is_trial || statistics->budget.Spend(FailoverBudget::kReservedForHangs);
@@ -140,7 +142,11 @@ void Call::Done(AttemptResult result) {
   if (history().safety == RetrySafety::kSafe) plan_.Repeatable();
   const bool is_fault = IsNodeFault(result);
   if (is_fault) faults_.Add(peer_, history().is_excused);
-  if (WasLostByForwarder(result)) result.fate = Fate::kLost;
+  if (WasLostByForwarder(result)) {
+    result.fate = Fate::kLost;
+    // A forwarder with working links would have found another coordinator before the deadline.
+    if (IsAlmostOver()) faults_.Add(peer_, history().is_excused);
+  }
   if (result.fate == Fate::kLost) history().NoteLost();
   const NextStep next = plan_.After(result.fate, result.status);
   if (next == NextStep::kSameNode) return Later(next);

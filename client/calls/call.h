@@ -60,6 +60,7 @@ class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Cal
 
   bool IsExactWrite() const;
   bool WasLostByForwarder(const AttemptResult& result);
+  bool IsAlmostOver() const;
   bool MayRetryAfterFault(const absl::Status& status);
   void JudgeNodes(bool served);
   void Resend(const absl::Status& status, uint64_t needed_ms);

@@ -93,6 +93,15 @@ TEST_F(Outliers, ACallThatIsServedBlamesTheOtherNodesWithoutAnExcuse) {
   EXPECT_EQ(std::tuple(IsEjected(0), IsEjected(1), IsEjected(2)), std::tuple(true, false, false));
 }
 
+TEST_F(Outliers, ANodeThatGotNoFairChanceDoesNotShareTheBlame) {
+  detector.SetMembers(3);
+  CallFaults faults;
+  faults.Add(0, /*is_excused=*/false);
+  faults.Add(1, /*is_excused=*/true);
+  faults.Failed(Access::kWrite, now, detector);
+  EXPECT_EQ(std::pair(IsEjected(0), IsEjected(1)), std::pair(true, false));
+}
+
 TEST_F(Outliers, ACallThatFailsBlamesANodeOnlyIfNoOtherFailedIt) {
   detector.SetMembers(9);
   CallFaults faults;

@@ -31,8 +31,9 @@ void CallFaults::Served(PeerId node, Access access, TimePoint now, OutlierDetect
 }
 
 void CallFaults::Failed(Access access, TimePoint now, OutlierDetector& outliers) const {
-  if (faults_.size() == 1 && !faults_[0].is_excused)
-    outliers.Eject(faults_[0].node, access, OutlierDetector::Evidence::kFailedAlone, now);
+  if (std::ranges::count(faults_, false, &Fault::is_excused) != 1) return;
+  const PeerId node = std::ranges::find(faults_, false, &Fault::is_excused)->node;
+  outliers.Eject(node, access, OutlierDetector::Evidence::kFailedAlone, now);
 }
 
 }  // namespace sdk_v1
