@@ -176,10 +176,7 @@ struct Fit {
   size_t width = 0;  // including spare columns
   size_t fits = 0;
   size_t misfits = 0;
-  bool is_valid = true;  // CSV by RFC 4180, or TSV
-
-  // The lower, the better.
-  std::pair<size_t, bool> rank() const { return {misfits, !is_valid}; }
+  bool has_bare_quote = false;
 };
 
 // How many columns a table without names has. Columns at the end are spare if all `rows` leave them empty and
@@ -208,27 +205,30 @@ std::optional<Fit> FitOf(const Reading& reading, const RowForm& form) {
     const bool fits = filled <= fit.columns && fit.columns <= row.record.cells.size();
     if (fits) ++fit.fits;
     if (!fits && (filled > 0 || !row.record.valid())) ++fit.misfits;
-    if (row.record.has_bare_quote && reading.style.quotes && reading.style.separator != '\t')
-      fit.is_valid = false;
+    fit.has_bare_quote = fit.has_bare_quote || row.record.has_bare_quote;
   }
-  fit.is_valid = fit.is_valid && fit.misfits == 0;
   return fit.fits > 0 && fit.columns > 1 ? std::optional(fit) : std::nullopt;
 }
 
 // The reading that fits best. A tie is refused, because a wrong choice would store wrong keys.
 absl::StatusOr<std::pair<CellStyle, Fit>> BestReading(const TableStart& start, const RowForm& form) {
-  std::optional<std::pair<CellStyle, Fit>> best;
-  bool is_tied = false;
+  std::vector<std::pair<CellStyle, Fit>> best;
   for (const Reading& reading : start.readings()) {
     const std::optional<Fit> fit = FitOf(reading, form);
-    if (!fit || (best && fit->rank() > best->second.rank())) continue;
-    is_tied = best && fit->rank() == best->second.rank();
-    best = {reading.style, *fit};
+    if (!fit || (!best.empty() && fit->misfits > best.front().second.misfits)) continue;
+    if (!best.empty() && fit->misfits < best.front().second.misfits) best.clear();
+    best.emplace_back(reading.style, *fit);
   }
-  if (is_tied)
+  // A flawless reading beats those that RFC 4180 forbids. TSV allows a quote anywhere.
+  const auto is_flawless = [](const auto& each) {
+    return each.second.misfits == 0 && !each.second.has_bare_quote;
+  };
+  if (std::ranges::any_of(best, is_flawless))
+    std::erase_if(best, [&](const auto& each) { return !is_flawless(each) && each.first.separator != '\t'; });
+  if (best.size() > 1)
     return absl::InvalidArgumentError(
         "can be read with more than one separator; --separator says which it is");
-  if (best) return *best;
+  if (best.size() == 1) return best.front();
   if (absl::Status status = CheckLimits(start); !status.ok()) return status;
   return absl::InvalidArgumentError(
       form.columns.empty() ? "has no separator in its first line: a comma, a semicolon, a tab or |"
