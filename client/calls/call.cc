@@ -144,8 +144,9 @@ void Call::Done(AttemptResult result) {
   if (is_fault) faults_.Add(peer_, history().is_excused);
   if (WasLostByForwarder(result)) {
     result.fate = Fate::kLost;
-    // A forwarder with working links would have found another coordinator before the deadline.
-    if (IsAlmostOver()) faults_.Add(peer_, history().is_excused);
+    // Given half of the time, a forwarder with working links would have found another coordinator.
+    if (IsAlmostOver() && deadline_ - attempt_begun_ >= settings_.timeout / 2)
+      faults_.Add(peer_, history().is_excused);
   }
   if (result.fate == Fate::kLost) history().NoteLost();
   const NextStep next = plan_.After(result.fate, result.status);

@@ -48,7 +48,9 @@ class SickNode(unittest.TestCase):
 
     def test_locks_and_tables_get_past_each_node_that_loses_its_peers(self):
         hosts = self.hosts
-        cluster = self.enterContext(Cluster(3, {"security": {"allow_insecure": True}}, network=hosts))
+        # The lock leaves 400 ms for a renewal, which one sync of a busy disk can use up.
+        settings = {"security": {"allow_insecure": True}, "storage": {"durability": "memory"}}
+        cluster = self.enterContext(Cluster(3, settings, network=hosts))
         cluster.create_keyspace("locks", n=3, conflict="linearizable")
         tables = Unsigned(self.enterContext(Front(cluster)).port)
         command = [GYRE, "--endpoints", cluster.endpoints(), "-k", "locks", "lock", "--ttl", "5s", "job", "--", "sh", "-c", "echo; cat"]
