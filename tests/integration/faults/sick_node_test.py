@@ -18,6 +18,14 @@ KV = b"gyre.v1.Kv"
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 
 
+def writes_to_all(node):
+    try:
+        node.put(b"probe", b"x", w=ALL)
+    except grpc.RpcError:
+        return False
+    return True
+
+
 class SickNode(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -68,6 +76,8 @@ class SickNode(unittest.TestCase):
                        lambda: others[0].get(b"job", keyspace="locks").values[0].expires_at_ms > renewed_ms)
             hosts.heal()
             said(cluster, "cluster", "status", "--wait", "--max-wait", "80s")
+            # TCP retransmits over a healed link only after a pause. Until then, the next cut would be a second fault.
+            wait_until("each node reaches all others", lambda: all(map(writes_to_all, cluster.nodes)), 80)
         holder.stdin.close()
         self.assertEqual(holder.wait(CALL_SECONDS), 0)
 
