@@ -84,7 +84,7 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
     Persist(turn);
   }
   if (asked.ballot > durable_.reach) {
-    if (waiting_.size() >= kWaitingMax) return answer(peer::Vote::Of(absl::StatusCode::kResourceExhausted));
+    if (waiting_.size() >= kWaitingMax) return answer({.result = peer::VoteResult::kBusy});
     return waiting_.push_back(std::move(input));
   }
   Promise(asked.row_key, asked.ballot);

@@ -49,7 +49,8 @@ bool AwaitsOldReplicas(const Turn& turn, const ReplicaSet& voters) {
 }
 
 bool MayPass(peer::VoteResult refusal) {
-  return refusal == peer::VoteResult::kOutbid || refusal == peer::VoteResult::kOtherLayout;
+  using enum peer::VoteResult;
+  return refusal == kOutbid || refusal == kOtherLayout || refusal == kBusy;
 }
 
 const char* WhyNoVote(const Turn& turn, NodeId node, peer::VoteResult result) {

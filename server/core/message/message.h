@@ -243,6 +243,7 @@ enum class VoteResult : uint8_t {
   kAbstains,     // It has no vote at present (movement/voter_recovery.h).
   kNoRoom,       // Its disk lacks Propose::room.
   kOtherLayout,  // As kWrongLayout.
+  kBusy,         // A queue of the voter is full, as its send queue during a burst of large rows.
   kFailed,
 };
 struct Vote {

@@ -34,7 +34,7 @@ bool LeaveOutRows(Message& message) {
   if (std::holds_alternative<peer::FetchReply>(message.body)) {
     message.body = peer::FetchReply{.code = kFull};
   } else if (std::holds_alternative<peer::Vote>(message.body)) {
-    message.body = peer::Vote::Of(kFull);
+    message.body = peer::Vote{.result = peer::VoteResult::kBusy};
   } else if (std::holds_alternative<peer::FetchPageReply>(message.body)) {
     message.body = peer::FetchPageReply{.code = kFull};
   } else if (std::holds_alternative<peer::CompareRowsReply>(message.body)) {

@@ -13,6 +13,7 @@ inline constexpr std::pair<peer::VoteResult, absl::StatusCode> kVoteCodes[] = {
     {peer::VoteResult::kAbstains, absl::StatusCode::kUnauthenticated},
     {peer::VoteResult::kNoRoom, absl::StatusCode::kPermissionDenied},
     {peer::VoteResult::kOtherLayout, kWrongLayout},
+    {peer::VoteResult::kBusy, absl::StatusCode::kResourceExhausted},
 };
 
 inline absl::StatusCode WireCodeOf(const peer::Vote& vote) {

@@ -79,7 +79,7 @@ class Memory(ClusterTest):
         for key in keys:
             cluster.nodes[0].put(key, bytes(1_000_000), keyspace="exact")
         replies = cluster.nodes[0].session([{"delete": kv_pb2.DeleteRequest(keyspace="exact", key=key)} for key in keys], timeout_ms=60_000)
-        self.assertTrue(all(reply.HasField("delete") for reply in replies))
+        self.assertEqual([reply for reply in replies if not reply.HasField("delete")], [])
         self.assertLess(max(node.peak_bytes() for node in cluster.nodes) >> 20, 640)
 
     def test_D42_a_long_run_of_tombstones_is_repaired_in_bounded_memory(self):

@@ -176,7 +176,8 @@ std::string Describe(const Message& message) {
                  [](const peer::Ping&) { return std::string("ping"); },
                  [](const peer::Pong&) { return std::string("pong"); },
                  [](const peer::Vote& vote) {
-                   constexpr const char* kResults[] = {"OK", "outbid", "abstains", "no room", "ABORTED"};
+                   constexpr const char* kResults[] = {"OK",      "outbid",  "abstains",
+                                                       "no room", "ABORTED", "busy"};
                    const std::string result = vote.result == peer::VoteResult::kFailed
                                                   ? DescribeCode(vote.error)
                                                   : kResults[static_cast<size_t>(vote.result)];

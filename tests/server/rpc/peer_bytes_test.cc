@@ -62,9 +62,10 @@ TEST(PeerBytes, OfEachVote) {
   const std::pair<peer::VoteResult, std::string> votes[] = {
       {kGranted, "0807820109110300000000000000"},         {kOutbid, "080782010b0806110300000000000000"},
       {kAbstains, "080782010b0810110300000000000000"},    {kNoRoom, "080782010b0807110300000000000000"},
-      {kOtherLayout, "080782010b080a110300000000000000"}, {kFailed, "080782010b0808110300000000000000"}};
+      {kOtherLayout, "080782010b080a110300000000000000"}, {kBusy, "080782010b0808110300000000000000"},
+      {kFailed, "080782010b080f110300000000000000"}};
   for (const auto& [result, hex] : votes) {
-    const peer::Vote vote = {.result = result, .ballot = 3, .error = absl::StatusCode::kResourceExhausted};
+    const peer::Vote vote = {.result = result, .ballot = 3, .error = absl::StatusCode::kDataLoss};
     EXPECT_EQ(ExpectBytes(vote, hex).result, result);
   }
 }
