@@ -365,6 +365,7 @@ absl::Status RunningNode::Serve() {
                                    (*reply.mutable_counters())[name] = value;
                                  recorder_.Tell(request, core_clock_.Read(), reply);
                                  partitions_.Tell(reply);
+                                 reply.set_data_dir(config_.node.data_dir);
                                }});
   backend_->verify = std::bind_front(&Scrubber::Verify, &scrubber_);
   backend_->note_backup = std::bind_front(&LastBackup::Note, &last_backup_);

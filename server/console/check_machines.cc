@@ -69,7 +69,8 @@ void CheckSymptoms(Checkup& checkup) {
       return {.severity = Severity::kWarning,
               .cause = symptom.cause,
               .impact = symptom.impact,
-              .steps = {{symptom.step, {symptom.command == nullptr ? LogCommand(node) : symptom.command}}},
+              .steps = {{symptom.step,
+                         {symptom.command == nullptr ? LogCommand(checkup.survey, node) : symptom.command}}},
               .screens = {symptom.screen},
               .runbook = symptom.runbook,
               .since_ms = checkup.SinceMs(nodes, symptom.condition)};
@@ -137,7 +138,7 @@ void CheckDisks(Checkup& checkup) {
         return {.severity = Severity::kWarning,
                 .cause = "The disk refused writes within the last five minutes, and accepts them again.",
                 .impact = "Hints and anti-entropy deliver the missed writes.",
-                .steps = {{"See the error:", {LogCommand(node)}}},
+                .steps = {{"See the error:", {LogCommand(checkup.survey, node)}}},
                 .runbook = "Disks",
                 .since_ms = checkup.SinceMs(failed, "commit_failures")};
       });
@@ -153,7 +154,7 @@ void CheckPastDamage(Checkup& checkup) {
                 return {.severity = Severity::kWarning,
                         .impact = "The disk may be failing. This warning stays until the node restarts.",
                         .steps = {{"See what was damaged and rebuilt. Replace the disk if damage recurs:",
-                                   {LogCommand(node)}}},
+                                   {LogCommand(checkup.survey, node)}}},
                         .runbook = "Disks",
                         .since_ms = checkup.SinceMs(rebuilt, "damage")};
               });
@@ -168,7 +169,7 @@ void CheckPastDamage(Checkup& checkup) {
                      " back from other replicas.",
             .impact = "Reads with R = 1 may have missed them. This warning stays until the node restarts.",
             .steps = {{"Check all stores. Replace the disk if this recurs:",
-                       {"gyre node verify", LogCommand(node)}}},
+                       {"gyre node verify", LogCommand(checkup.survey, node)}}},
             .screens = {"repair"},
             .runbook = "Disks",
             .since_ms = checkup.SinceMs(healed, "healed")};
@@ -201,7 +202,7 @@ void CheckCertificates(Checkup& checkup) {
                         .impact = "After that, neither clients nor other nodes can connect.",
                         .steps = {RenewalOf(node),
                                   {"If the log says that it is the CA that expires, replace the CA first:",
-                                   {LogCommand(node)}}},
+                                   {LogCommand(checkup.survey, node)}}},
                         .runbook = "Certificates"};
               });
   if (ms_until(checkup.own_expiry_s) >= kWarnedMs) return;
@@ -268,7 +269,7 @@ void CheckCalls(Checkup& checkup) {
             .impact = "A write that ended with UNKNOWN or DEADLINE_EXCEEDED may have taken effect.",
             .steps = {{"This covers the last few seconds, so it may have passed. If not, read the clients' "
                        "errors, or the log:",
-                       {LogCommand(node)}}},
+                       {LogCommand(checkup.survey, node)}}},
             .runbook = "Slow or failing calls",
             .since_ms = checkup.SinceMs(nodes, "calls_fail")};
   });
@@ -286,7 +287,7 @@ void CheckPastErrors(Checkup& checkup) {
             .impact = "A write that ended with UNKNOWN or DEADLINE_EXCEEDED may have taken effect.",
             .steps =
                 {{"Unmet conditions and invalid requests count, too. Read the clients' errors, or the log:",
-                  {LogCommand(node)}}},
+                  {LogCommand(checkup.survey, node)}}},
             .runbook = "Slow or failing calls",
             .since_ms = checkup.SinceMs(nodes, "calls_failed")};
       });

@@ -191,7 +191,7 @@ void CheckSeeds(Checkup& checkup) {
                 .impact = "Writes to one cluster never reach the other.",
                 .steps =
                     {{"The log names the seed. If it is wrong, correct cluster.seeds and restart the node:",
-                      {LogCommand(node)}},
+                      {LogCommand(checkup.survey, node)}},
                      {"If a new node has formed a cluster by mistake, export its keys. Then start it with an "
                       "empty data directory, and import them."}},
                 .runbook = "Add a node, remove a node",
@@ -215,7 +215,7 @@ void CheckGreetings(Checkup& checkup) {
                 "reach it.",
             .steps = {{"The log names the other cluster's nodes. If their cluster.seeds are wrong, correct "
                        "them:",
-                       {LogCommand(node)}},
+                       {LogCommand(checkup.survey, node)}},
                       {"If this cluster has formed by mistake, export its keys. Then start its nodes with "
                        "empty data directories, and with members of the other cluster in cluster.seeds. "
                        "Unset cluster.bootstrap_expect if it is 1."}},
@@ -264,7 +264,7 @@ void CheckLayout(Checkup& checkup) {
                                   checkup.topology().answered_by(), " has ", epoch, "."),
             .impact = "Requests through the node with the older layout can fail.",
             .steps = {{"A change spreads within seconds. If this persists, look for a failing link or disk:",
-                       {LogCommand(node)}}},
+                       {LogCommand(checkup.survey, node)}}},
             .runbook = "Clocks and layouts"};
       });
   const std::string demanding = checkup.KeyspacesWhere(

@@ -77,7 +77,7 @@ bool CallsFailIn(const Checkup& checkup, const std::string& region) {
 
 // For nodes that are silent, and may be either stopped or cut off.
 void AddStepsForSilent(Checkup& checkup, const Nodes& silent, std::vector<Step>& steps) {
-  steps.push_back({"If the nodes have stopped, start them again:", StartCommands(silent)});
+  steps.push_back({"If the nodes have stopped, start them again:", StartCommands(checkup.survey, silent)});
   const std::string if_gone =
       "Declare them dead only if they are permanently lost. That discards every write that has not been "
       "replicated, including any that a disconnected region acknowledges later:";
@@ -112,7 +112,7 @@ void CheckUnreachableRegions(Checkup& checkup) {
                                      there + ". ") +
                 "Tombstones stay on disk, and rebalances and refills may wait.",
       .steps = {{"If the link is cut, repair it. The regions then converge automatically:",
-                 {LinkCommand(*nodes[0])}}},
+                 {LinkCommand(checkup.survey, *nodes[0])}}},
       .screens = {"nodes", "hints", "deletes"},
       .runbook = "Regions",
       .nodes = IdsOf(nodes),

@@ -69,7 +69,7 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
   const bool one = down.size() == 1;
   std::vector<Step> steps = {{one ? "Restart it, and it catches up automatically:"
                                   : "Restart them, and they catch up automatically:",
-                              StartCommands(down)}};
+                              StartCommands(checkup.survey, down)}};
   const std::string if_gone = one ? "If it is permanently lost, " : "If they are permanently lost, ";
   if (checkup.TakeAdvice("take-over", steps)) {
     steps.back().text = if_gone + "and not just unreachable, let the remaining nodes take over:";
@@ -155,7 +155,7 @@ void CheckRefusedWrites(Checkup& checkup) {
             .impact = fail ? "Stored data is safe, but too few replicas accept writes."
                            : "Stored data is safe. The other replicas accept the writes, and keep hints.",
             .steps = {{"Free some space, or repair the file system. Writes then resume automatically:",
-                       {OnHost(node, "df -h"), LogCommand(node)}}},
+                       {OnHost(node, "df -h"), LogCommand(checkup.survey, node)}}},
             .screens = {"nodes", "hints"},
             .runbook = "Disks",
             .since_ms = checkup.SinceMs(nodes, "writes_refused")};
@@ -193,7 +193,7 @@ void CheckDamage(Checkup& checkup) {
     if (facts.compactions_stopped()) finding.impact += " Compactions have stopped, so reads get slower.";
     finding.steps.push_back(
         {"Check the log to see whether you need to act. Replace the disk if damage recurs:",
-         {LogCommand(node)}});
+         {LogCommand(checkup.survey, node)}});
     return finding;
   });
 }

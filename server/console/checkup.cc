@@ -157,12 +157,12 @@ std::vector<std::string> IdsOf(const Nodes& nodes) {
   return ids;
 }
 
-std::vector<std::string> StartCommands(const Nodes& nodes) {
+std::vector<std::string> StartCommands(const Survey& survey, const Nodes& nodes) {
   constexpr size_t kStartsMax = 4;
   std::vector<std::string> starts;
   for (const v1::Node* node : nodes) {
-    if (starts.size() < kStartsMax && std::ranges::count(starts, StartCommand(*node)) == 0)
-      starts.push_back(StartCommand(*node));
+    if (starts.size() < kStartsMax && std::ranges::count(starts, StartCommand(survey, *node)) == 0)
+      starts.push_back(StartCommand(survey, *node));
   }
   return starts;
 }

@@ -73,7 +73,7 @@ struct Checkup {
 
 std::vector<std::string> IdsOf(const Nodes& nodes);
 // The commands that start the first few of them.
-std::vector<std::string> StartCommands(const Nodes& nodes);
+std::vector<std::string> StartCommands(const Survey& survey, const Nodes& nodes);
 // The two commands that plan a change and apply it. `options` begins with a space.
 std::vector<std::string> PlanAndApply(const std::string& options);
 

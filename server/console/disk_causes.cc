@@ -18,8 +18,8 @@ bool AddBlockedCollection(const Checkup& checkup, const v1::Node& node, Finding&
       std::min(cut.has_lag_ms() ? cut.lag_ms() : UINT64_MAX, checkup.asked().state_ms()) > kMinuteMs;
   if (!down.empty()) {
     finding.cause += kept + "while " + Some(IdsOf(down)) + (down.size() == 1 ? " is down." : " are down.");
-    finding.steps.push_back(
-        {"Start the nodes that are down, or replace those that are lost:", StartCommands(down)});
+    finding.steps.push_back({"Start the nodes that are down, or replace those that are lost:",
+                             StartCommands(checkup.survey, down)});
     return is_stalled;
   }
   if (cut.blocked_by().empty() || !is_stalled) return false;
@@ -70,7 +70,7 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
       finding.steps = {
           {"Its file system has free space, so correct what the node reports. Writes then resume "
            "automatically. To see the whole error:",
-           {LogCommand(node)}}};
+           {LogCommand(checkup.survey, node)}}};
     }
     return finding;
   }

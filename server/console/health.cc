@@ -29,7 +29,7 @@ Health NotFormed(const Checkup& checkup) {
         .steps = {{lacks_zones
                        ? "Set node.zone on those nodes, and restart them. The log lists the zones, too:"
                        : "Start the other nodes with the same cluster.seeds. The log says what it waits for:",
-                   {LogCommand(checkup.asked())}}}}}};
+                   {LogCommand(checkup.survey, checkup.asked())}}}}}};
 }
 
 // Empty if every key has its quorums.

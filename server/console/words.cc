@@ -5,8 +5,11 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <string_view>
+
+#include "ring/shell_word.h"
 
 namespace gyre::health {
 namespace {
@@ -21,6 +24,24 @@ std::string LocalNumber(const v1::Node& node) {
   if (!IsOnThisMachine(node) || !node.name().starts_with("node-")) return "";
   const std::string number = node.name().substr(node.name().find('-') + 1);
   return std::ranges::all_of(number, absl::ascii_isdigit) ? number : "";
+}
+
+constexpr std::string_view kDefaultLocalDir = ".local";
+
+// The --dir of a cluster of deploy/local, whose nodes keep their data in DIR/node-I/data.
+std::string LocalDir(const Survey& survey) {
+  for (const auto& [id, report] : survey.reports) {
+    const std::filesystem::path data = report.stats.data_dir();
+    const std::filesystem::path node = data.parent_path();
+    if (data.filename() != "data" || !node.filename().string().starts_with("node-")) continue;
+    if (node.parent_path().filename() != kDefaultLocalDir) return node.parent_path();
+  }
+  return std::string(kDefaultLocalDir);
+}
+
+std::string LocalCommand(const Survey& survey, const std::string& arguments) {
+  const std::string dir = LocalDir(survey);
+  return "deploy/local " + arguments + (dir == kDefaultLocalDir ? "" : " --dir " + AsShellWord(dir));
 }
 
 struct PodNames {
@@ -73,9 +94,10 @@ std::string OnHost(const v1::Node& node, const std::string& command) {
   return IsOnThisMachine(node) ? command : "ssh " + HostOf(node) + " " + command;
 }
 
-std::string StartCommand(const v1::Node& node) {
+std::string StartCommand(const Survey& survey, const v1::Node& node) {
   const std::string number = LocalNumber(node);
-  return number.empty() ? OnHost(node, "sudo systemctl restart gyred") : "deploy/local start " + number;
+  return number.empty() ? OnHost(node, "sudo systemctl restart gyred")
+                        : LocalCommand(survey, "start " + number);
 }
 
 std::string RolloutCommand(const v1::Node& node) {
@@ -83,14 +105,15 @@ std::string RolloutCommand(const v1::Node& node) {
   return names ? names->kubectl + " rollout restart statefulset/" + names->stateful_set : "";
 }
 
-std::string LogCommand(const v1::Node& node) {
+std::string LogCommand(const Survey& survey, const v1::Node& node) {
   if (const auto names = PodNamesOf(node)) return names->kubectl + " logs --tail=50 " + names->pod;
-  return LocalNumber(node).empty() ? OnHost(node, "sudo journalctl -u gyred -n 50")
-                                   : "tail -n 50 .local/" + node.name() + "/gyred.log";
+  return LocalNumber(node).empty()
+             ? OnHost(node, "sudo journalctl -u gyred -n 50")
+             : "tail -n 50 " + AsShellWord(LocalDir(survey) + "/" + node.name() + "/gyred.log");
 }
 
-std::string LinkCommand(const v1::Node& node) {
-  if (!LocalNumber(node).empty()) return "deploy/local heal";
+std::string LinkCommand(const Survey& survey, const v1::Node& node) {
+  if (!LocalNumber(node).empty()) return LocalCommand(survey, "heal");
   v1::Node peer;
   peer.set_address(node.peer_address());
   const std::string port = peer.address().substr(peer.address().rfind(':') + 1);

@@ -6,6 +6,7 @@
 
 #include "proto/kv.pb.h"
 #include "proto/support/numbers/number_text.h"
+#include "server/console/survey.h"
 
 namespace gyre::health {
 
@@ -18,10 +19,10 @@ std::string HostOf(const v1::Node& node);
 // `command` over ssh, unless the node is on this machine.
 std::string OnHost(const v1::Node& node, const std::string& command);
 // These assume the Debian packages, unless the node looks like one of deploy/local.
-std::string StartCommand(const v1::Node& node);
-std::string LogCommand(const v1::Node& node);
+std::string StartCommand(const Survey& survey, const v1::Node& node);
+std::string LogCommand(const Survey& survey, const v1::Node& node);
 // Heals the link to a node of deploy/local. For any other, it shows whether its peer port can be reached.
-std::string LinkCommand(const v1::Node& node);
+std::string LinkCommand(const Survey& survey, const v1::Node& node);
 // Restarts all pods of the node's StatefulSet in turn. Empty unless the node has the address of a pod.
 std::string RolloutCommand(const v1::Node& node);
 

@@ -22,7 +22,7 @@ Problem: node-3 is down.
   node-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100% of the
   keys have 2 of 3 copies.
   Restart it, and it catches up automatically:
-      deploy/local start 3
+      deploy/local start 3 --dir DIR
   If it is permanently lost, declare it dead. The status then shows how to replace it:
       gyre cluster give-up node-3
 """
@@ -34,8 +34,8 @@ Problem: 2 nodes are down: node-2, node-3.
   node-1 cannot reach them. Recent writes to 100% of the keys in keyspace "default" may exist only
   on the down nodes, so keep their disks. 100% of the keys have 1 of 3 copies.
   Restart them, and they catch up automatically:
-      deploy/local start 2
-      deploy/local start 3
+      deploy/local start 2 --dir DIR
+      deploy/local start 3 --dir DIR
   If they are permanently lost, and not just unreachable, let the remaining nodes take over:
       gyre cluster take-over --keep node-1
 
@@ -66,7 +66,7 @@ class Status(unittest.TestCase):
     def assert_screen(self, verdict, *states):
         above, table = self.on_terminal().split("\nNODE ")
         self.assertEqual(re.sub(r" \(began \w+ ago\)", "", above),
-                         verdict.replace("  gyre ", f"  gyre --endpoints {self.nodes[0].address} "))
+                         verdict.replace("  gyre ", f"  gyre --endpoints {self.nodes[0].address} ").replace("DIR", self.cluster.directory))
         rows = "".join(rf"node-{node.index}  [0-9a-f]{{8}}  {node.address}  {state} +\d\d\.\d% +~?[\d,]+ +[\d.]+ \w+  [\d.]+\n"
                        for node, state in zip(self.nodes, states))
         self.assertRegex(table, rf"^ +ID +ADDRESS +STATE +SHARE +KEYS +DISK +VERSION\n{rows}\nLast complete backup: none\n$")

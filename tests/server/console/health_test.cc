@@ -62,6 +62,20 @@ TEST(Health, AdvisesZonesIfThoseBlockTheFormation) {
   EXPECT_THAT(advice(), testing::StartsWith("Set node.zone on those nodes"));
 }
 
+TEST(Health, CommandsOfALocalClusterNameItsDirectory) {
+  MadeUpCluster cluster(3);
+  cluster.node(3).set_name("node-3");
+  cluster.node(3).set_address("127.0.0.1:7420");
+  cluster.Kill(3);
+  const auto advice = [&](const std::string& data_dir) {
+    cluster.reports[MadeUpCluster::Id(1)].stats.set_data_dir(data_dir);
+    return cluster.Judge().findings.at(0).steps.at(0).commands.at(0);
+  };
+  EXPECT_EQ(advice("/src/gyre/.local/node-1/data"), "deploy/local start 3");
+  EXPECT_EQ(advice("/srv/my cluster/node-1/data"), "deploy/local start 3 --dir '/srv/my cluster'");
+  EXPECT_EQ(advice(""), "deploy/local start 3") << "a node of 0.6 does not report its directory";
+}
+
 TEST(Health, OneNodeDownMakesASingleCopyUnreadable) {
   MadeUpCluster cluster(4);
   cluster.Kill(2);
