@@ -308,6 +308,8 @@ absl::Status RunningNode::Serve() {
   NodeConfig node = {.self = identity_.node(), .limits = LimitsOf(config_), .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
+  if (actor && !actor->clean)
+    spdlog::info("the previous run did not shut down cleanly: it crashed, was killed, or lost its machine");
   absl::StatusOr<std::unique_ptr<Membership>> membership = LoadMembership(
       config_, identity_, *engine_,
       {.wall_ms = clock_.Read().wall_ms, .outlived = damage_.outlived(), .filling = opened_.filling});
@@ -323,6 +325,7 @@ absl::Status RunningNode::Serve() {
   node.first_op = FirstOpOf((*membership)->known().at(node.self).generation);
 
   lane_stats_.Publish({.filling = opened_.filling});
+  state_log_.Look(lane_stats_.Read());  // A short refill can end before the next look.
   lane_.emplace(node, ActorClock(identity_.node().value, actor),
                 Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_, watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
@@ -468,6 +471,7 @@ void RunningNode::Drain() {
     servers_->SetHealth({});
     GiveNotice(*backend_);
   }
+  links_.StopLogging();
   entry_.Reach(Entry::Stage::kRefusing);
   share_timer_.reset();
   admission_.End();

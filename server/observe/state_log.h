@@ -1,6 +1,7 @@
-// Log lines about states of the core that an operator has to end. Each is told once, when it begins.
+// Log lines about states of the core that matter to an operator. Each is logged once, when it begins or ends.
 #pragma once
 
+#include <algorithm>
 #include <spdlog/spdlog.h>
 #include <utility>
 
@@ -8,7 +9,7 @@
 
 namespace gyre {
 
-// For one thread.
+// For one thread, which calls Look about once a second.
 class StateLog {
  public:
   void Look(const NodeNumbers& numbers) {
@@ -33,9 +34,21 @@ class StateLog {
           "latest values are not known. Bring those stores back, or continue without them: gyre cluster "
           "accept-loss");
     }
+    if (std::exchange(was_filling_, numbers.filling) && !numbers.filling)
+      spdlog::info("the refill is complete: this node has caught up with the other replicas");
+    if (numbers.hints_held > 0) {
+      looks_with_hints_ = std::min(looks_with_hints_ + 1, kLooksOfAnOutage);
+    } else if (std::exchange(looks_with_hints_, 0) == kLooksOfAnOutage) {
+      spdlog::info("this node holds no more hints (writes that it kept for replicas that missed them)");
+    }
   }
 
  private:
+  // Under load, hints for a slow replica come and go all the time, which is not worth a line.
+  static constexpr int kLooksOfAnOutage = 3;
+
+  int looks_with_hints_ = 0;
+  bool was_filling_ = false;
   bool clock_was_off_ = false;
   bool cut_was_ahead_ = false;
   bool was_closed_ = false;

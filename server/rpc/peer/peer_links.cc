@@ -59,9 +59,12 @@ void PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
     if (peer.link == nullptr && now >= peer.retry_at && !outsider_ && !too_old) OpenLink(id, peer);
     peer.suspected = std::ranges::binary_search(suspects, id);
     TellLane(id, peer);
+    if (!logs_ || outsider_) continue;  // A node outside the layout has no links to judge its peers by.
     if (const Liveness::State before = std::exchange(peer.logged, peer.state); before != peer.state) {
       const bool worse = before == Liveness::State::kUp || peer.state == Liveness::State::kDown;
-      spdlog::log(worse ? spdlog::level::warn : spdlog::level::info, "{}", Sentence(id, peer));
+      // From down to up it passes through suspect, which would read like a second failure.
+      if (worse || peer.state == Liveness::State::kUp)
+        spdlog::log(worse ? spdlog::level::warn : spdlog::level::info, "{}", Sentence(id, peer));
     }
   }
   absl::erase_if(peers_, [&](auto& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -204,6 +207,11 @@ size_t PeerLinks::WaitingBytes() const {
 Micros PeerLinks::IsolatedSinceStart() const {
   const absl::MutexLock lock(&mutex_);
   return expects_links_ && !was_linked_ ? clock_.Read().steady - started_ : Micros{};
+}
+
+void PeerLinks::StopLogging() {
+  absl::MutexLock lock(&mutex_);
+  logs_ = false;
 }
 
 void PeerLinks::Stop() {

@@ -49,6 +49,8 @@ class PeerLinks {
 
   // Cancels all streams and waits for their end. Idempotent.
   void Stop();
+  // Call it when a shutdown begins, so that the links which this node closes are not logged as lost peers.
+  void StopLogging();
 
  private:
   struct Peer;
@@ -82,6 +84,7 @@ class PeerLinks {
 
   mutable absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  bool logs_ ABSL_GUARDED_BY(mutex_) = true;
   // This node is no member yet, so members refuse its links. It judges them by their heartbeats alone.
   bool outsider_ ABSL_GUARDED_BY(mutex_) = false;
   bool large_ ABSL_GUARDED_BY(mutex_) = false;  // the cluster

@@ -8,6 +8,7 @@ import grpc
 
 from cases import ClusterTest
 from cluster import CALL_SECONDS, ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, open_channel, run, wait_until
+from losing import wipe_store
 from moving import id_of
 from secured import SecuredCluster
 from terminal import Terminal
@@ -47,6 +48,35 @@ class LostPeers(unittest.TestCase):
         self.assertGreaterEqual(cat.metric(ISOLATED), 4)
         ant.start()
         wait_until("it has reached a member", lambda: cat.metric(ISOLATED) == 0)
+
+    def test_the_log_explains_a_crash_a_refill_and_a_removal(self):
+        cluster = self.enterContext(Cluster(4).named())
+        witness, crashed, wiped, removed = cluster.nodes
+        crashed.put(b"before", b"v")
+        crashed.kill()
+        witness.wait_logged(re.compile(r"\(node-2\) at \S+ is down"))
+        for i in range(20):
+            witness.put(b"missed-%d" % i, b"v")
+        wait_until("the hints have waited", lambda: witness.admin.NodeStats(
+            admin_pb2.NodeStatsRequest(), timeout=CALL_SECONDS).lasting_ms.get("hints_held", 0) > 4000)
+        crashed.start()
+        crashed.wait_logged("the previous run did not shut down cleanly")
+        witness.wait_logged("this node holds no more hints")
+        since_down = witness.wait_logged(re.compile(r"(?s)is down.*\(node-2\) at \S+ is up")).split("is down", 1)[1]
+        self.assertNotRegex(since_down, r"info +Node .* is no longer connected")
+
+        wiped.stop()
+        self.assertNotIn("is no longer connected", wiped.log().split("received SIGTERM")[1])
+        wipe_store(wiped)
+        wiped.start()
+        self.assertNotIn("did not shut down cleanly", wiped.wait_logged("the refill is complete"))
+
+        plan = os.path.join(cluster.directory, "plan")
+        leaver = id_of(removed)
+        self.assertEqual(cluster.cli("cluster", "plan", "--remove", "node-4", "--out", plan).code, 0)
+        self.assertEqual(cluster.cli("cluster", "apply", plan, "--wait", seconds=120).code, 0)
+        witness.wait_logged(f"3 members, 1 keyspace. Removed: node {leaver} (node-4). Rebalancing from epoch")
+        witness.wait_logged("is complete: all data has moved.")
 
 
 class WrongCallers(ClusterTest):

@@ -5,16 +5,12 @@
 #include <span>
 #include <utility>
 
-#include "server/core/layout/plan.h"
+#include "server/core/membership/agreement/layout_news.h"
 
 namespace gyre {
 namespace {
 
 std::string ClusterName(uint64_t id) { return ToString(Token{id}); }
-
-std::string LayoutName(const View& view) {
-  return "epoch " + std::to_string(view.layout.epoch) + ", digest " + ToString(Token{view.digest});
-}
 
 }  // namespace
 
@@ -98,6 +94,7 @@ std::optional<Succession::Checked> Succession::Check(Now now, control::Peer from
 void Succession::Activate(Checked checked, const std::vector<control::MemberStep>& steps,
                           MembershipOutbox& out) {
   const Layout& layout = checked.view->layout;
+  const std::shared_ptr<const View> before = known_.view();
   if (layout.moves() && known_.view() && known_.view()->layout.moves() &&
       known_.view()->layout.fence == layout.fence) {
     known_.moves.CarryOn(std::move(checked.view));
@@ -106,23 +103,16 @@ void Succession::Activate(Checked checked, const std::vector<control::MemberStep
     known_.moves.Begin(std::move(checked.view), std::move(checked.other));
   }
   LearnSteps(steps);
+  out.log.push_back(DescribeActivation(before.get(), *known_.view(), known_.self()));
+  if (known_.moves.moving())
+    out.log.back() += " Rebalancing from epoch " + std::to_string(known_.moves.other()->layout.epoch) + ".";
   if (!known_.view()->layout.moves()) return;
   PersistOther(out);
   PersistSteps(out);
 }
 
 void Succession::PersistLayout(MembershipOutbox& out) const {
-  const Layout& layout = known_.view()->layout;
-  out.persists.push_back({MembershipKey("layout"), EncodeLayout(layout)});
-  out.log.push_back(
-      "A layout of cluster " + ClusterName(layout.cluster_id) + " is active: " + LayoutName(*known_.view()) +
-      ", " + std::to_string(layout.members.size()) + " members, " + std::to_string(layout.keyspaces.size()) +
-      " keyspaces" +
-      (known_.view()->ring.IndexOf(known_.self()) >= 0 ? "." : "; this node is not among the members.") +
-      (known_.moves.moving()
-           ? " Rebalancing from epoch " + std::to_string(known_.moves.other()->layout.epoch) + "."
-           : ""));
-  if (!layout.given_up.empty()) out.log.back() += " Declared dead: " + NodeNames(layout.given_up) + ".";
+  out.persists.push_back({MembershipKey("layout"), EncodeLayout(known_.view()->layout)});
 }
 
 void Succession::LearnSteps(const std::vector<control::MemberStep>& steps) {
@@ -143,8 +133,8 @@ void Succession::PersistSteps(MembershipOutbox& out) const {
 
 void Succession::Retired(MembershipOutbox& out) const {
   PersistOther(out);
-  out.log.push_back("The layout before epoch " + std::to_string(known_.epoch()) +
-                    " has retired: all data has moved" + (known_.view()->layout.abort ? " back." : "."));
+  out.log.push_back("The rebalance to epoch " + std::to_string(known_.epoch()) +
+                    " is complete: all data has moved" + (known_.view()->layout.abort ? " back." : "."));
 }
 
 }  // namespace gyre

@@ -103,6 +103,8 @@ void Bootstrap::SendPromise(MembershipOutbox& out) {
 void Bootstrap::Round(MembershipOutbox& out) {
   if (stage_ == Stage::kDone) return;
   SendPromise(out);
+  // A node that starts beside a running cluster gets its layout at once, and waits for nothing.
+  if (std::exchange(is_first_round_, false)) return;
   if (std::string current = obstacle(); current != logged_obstacle_) {
     out.log.push_back(current);
     logged_obstacle_ = std::move(current);

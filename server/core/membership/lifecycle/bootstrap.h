@@ -96,6 +96,7 @@ class Bootstrap {
   // A listening node with a lower id was heard. This one then listens twice as long, so that nodes which
   // start together end in one cluster.
   bool yields_ = false;
+  bool is_first_round_ = true;
   std::string logged_obstacle_;
 };
 
