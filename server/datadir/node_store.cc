@@ -114,8 +114,8 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
     if (!claim.ok()) return claim.status();
     claim->push_back(FactOfEmptyStore());
     spdlog::warn(
-        "the store in {} is new, but node {} belongs to a cluster: it refills from the other replicas, and "
-        "answers no reads until it has caught up with all of them",
+        "the store in {} is missing or empty, but node {} belongs to a cluster: it refills from the other "
+        "replicas, and answers no reads until it has caught up with all of them",
         identity.store_dir(), ToString(identity.node()));
   }
   if (absl::Status status = engine.Apply(*claim, Durability::kDisk, ""); !status.ok()) return status;

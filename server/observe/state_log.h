@@ -1,7 +1,8 @@
 // Log lines about states of the core that matter to an operator. Each is logged once, when it begins or ends.
 #pragma once
 
-#include <algorithm>
+#include <cstdint>
+#include <map>
 #include <spdlog/spdlog.h>
 #include <utility>
 
@@ -36,18 +37,39 @@ class StateLog {
     }
     if (std::exchange(was_filling_, numbers.filling) && !numbers.filling)
       spdlog::info("the refill is complete: this node has caught up with the other replicas");
-    if (numbers.hints_held > 0) {
-      looks_with_hints_ = std::min(looks_with_hints_ + 1, kLooksOfAnOutage);
-    } else if (std::exchange(looks_with_hints_, 0) == kLooksOfAnOutage) {
-      spdlog::info("this node holds no more hints (writes that it kept for replicas that missed them)");
-    }
+    LookAtHints(*numbers.hints);
   }
 
  private:
   // Under load, hints for a slow replica come and go all the time, which is not worth a line.
-  static constexpr int kLooksOfAnOutage = 3;
+  static constexpr uint64_t kLooksOfAnOutage = 3;
 
-  int looks_with_hints_ = 0;
+  struct HeldHints {
+    uint64_t delivered_before = 0;
+    uint64_t looks = 0;
+  };
+
+  void LookAtHints(const NodeNumbers::Hints& hints) {
+    for (const auto& [target, stats] : hints) {
+      if (stats.hints > 0) ++held_.try_emplace(target, HeldHints{stats.delivered}).first->second.looks;
+    }
+    std::erase_if(held_, [&](const auto& entry) {
+      const auto& [target, held] = entry;
+      const auto found = hints.find(target);
+      const HintStats stats = found == hints.end() ? HintStats{} : found->second;
+      if (stats.hints > 0) return false;
+      if (held.looks < kLooksOfAnOutage) return true;
+      if (stats.delivered > held.delivered_before) {
+        spdlog::info("this node holds no more hints (missed writes) for node {}; delivered: {}",
+                     ToString(target), stats.delivered - held.delivered_before);
+      } else {
+        spdlog::info("this node has discarded its hints (missed writes) for node {}", ToString(target));
+      }
+      return true;
+    });
+  }
+
+  std::map<NodeId, HeldHints> held_;  // by the node that they are for
   bool was_filling_ = false;
   bool clock_was_off_ = false;
   bool cut_was_ahead_ = false;

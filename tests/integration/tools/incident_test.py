@@ -61,7 +61,7 @@ class LostPeers(unittest.TestCase):
             admin_pb2.NodeStatsRequest(), timeout=CALL_SECONDS).lasting_ms.get("hints_held", 0) > 4000)
         crashed.start()
         crashed.wait_logged("the previous run did not shut down cleanly")
-        witness.wait_logged("this node holds no more hints")
+        witness.wait_logged(re.compile(r"no more hints \(missed writes\) for node \w+ \(node-2\); delivered: [1-9]"))
         since_down = witness.wait_logged(re.compile(r"(?s)is down.*\(node-2\) at \S+ is up")).split("is down", 1)[1]
         self.assertNotRegex(since_down, r"info +Node .* is no longer connected")
 

@@ -42,7 +42,8 @@ std::string DescribeChanges(const Layout& before, const Layout& after) {
   if (old_ids == new_ids && before.members != after.members)
     changes += " The members' placement has changed.";
   if (before.keyspaces != after.keyspaces) changes += " The keyspaces have changed.";
-  return changes.empty() ? " Members and keyspaces are unchanged." : changes;
+  if (!changes.empty() || after.epoch != before.epoch + 1) return changes;
+  return " It only renews the list of voters, which the cluster does automatically.";
 }
 
 }  // namespace

@@ -88,8 +88,8 @@ bool Votes::IsMyVote(Now now, control::Peer from, LayoutBase base, bool unanimou
   if (!Abstains()) return true;
   post_.WarnOncePerMinute(
       now, known_.self(),
-      "This node has lost its store, and with it any vote that it had cast on the layout of epoch " +
-          std::to_string(known_.epoch() + 1) + ". It abstains from that one vote. No action is needed.",
+      "This node skips the vote on the next layout, epoch " + std::to_string(known_.epoch() + 1) +
+          ", because it may have voted on it before its store was lost. No action is needed.",
       out);
   return false;
 }
