@@ -8,6 +8,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
+#include <rocksdb/version.h>
 #include <set>
 #include <string>
 #include <vector>
@@ -140,8 +141,9 @@ TEST(RocksManifest, OtherFilesAreStillDeleted) {
   EXPECT_EQ(store.Files(".sst"), tables);
   StoreThatFillsUp::Names manifests = store.Files("MANIFEST-");
   ASSERT_EQ(manifests.erase(manifest), 1u);
-  ASSERT_EQ(manifests.size(), 1u);
-  EXPECT_EQ(store.Read(*manifests.begin()), "");
+  // Since 9.5, RocksDB also deletes the last MANIFEST that it could not finish.
+  EXPECT_EQ(manifests.size(), ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 905 ? 1u : 0u);
+  for (const std::string& unfinished : manifests) EXPECT_EQ(store.Read(unfinished), "");
 
   store.files().Calm();
   EXPECT_TRUE(store.CompactFiles().ok());
