@@ -210,6 +210,18 @@ std::optional<Fit> FitOf(const Reading& reading, const RowForm& form) {
   return fit.fits > 0 && fit.columns > 1 ? std::optional(fit) : std::nullopt;
 }
 
+// REQUIRES: `reading` has no bare quote, so that its quotes come in pairs.
+bool OccursUnquoted(const TableStart& start, const Reading& reading, char wanted) {
+  for (const RecordAhead& row : reading.records) {
+    bool quoted = false;
+    for (const char c : start.TextOf(row)) {
+      if (c == '"') quoted = !quoted;
+      if (c == wanted && !quoted) return true;
+    }
+  }
+  return false;
+}
+
 // The reading that fits best. A tie is refused, because a wrong choice would store wrong keys.
 absl::StatusOr<std::pair<CellStyle, Fit>> BestReading(const TableStart& start, const RowForm& form) {
   std::vector<std::pair<CellStyle, Fit>> best;
@@ -219,12 +231,18 @@ absl::StatusOr<std::pair<CellStyle, Fit>> BestReading(const TableStart& start, c
     if (!best.empty() && fit->misfits < best.front().second.misfits) best.clear();
     best.emplace_back(reading.style, *fit);
   }
-  // A flawless reading beats those that RFC 4180 forbids. TSV allows a quote anywhere.
-  const auto is_flawless = [](const auto& each) {
-    return each.second.misfits == 0 && !each.second.has_bare_quote;
-  };
-  if (std::ranges::any_of(best, is_flawless))
-    std::erase_if(best, [&](const auto& each) { return !is_flawless(each) && each.first.separator != '\t'; });
+  // A flawless reading explains away a separator that occurs only inside its quoted cells. TSV allows a quote
+  // anywhere, so a tab remains a rival.
+  const auto flawless = std::ranges::find_if(
+      best, [](const auto& each) { return each.second.misfits == 0 && !each.second.has_bare_quote; });
+  if (flawless != best.end()) {
+    const Reading& reading = *std::ranges::find(start.readings(), flawless->first.separator,
+                                                [](const Reading& each) { return each.style.separator; });
+    std::erase_if(best, [&](const auto& each) {
+      const char separator = each.first.separator;
+      return each.second.has_bare_quote && separator != '\t' && !OccursUnquoted(start, reading, separator);
+    });
+  }
   if (best.size() > 1)
     return absl::InvalidArgumentError(
         "can be read with more than one separator; --separator says which it is");

@@ -139,6 +139,7 @@ TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
   EXPECT_THAT(Read("sep=;\r\na;x\r\n", {.skip_lines = 1, .no_header = true}), ElementsAre("a=x"));
   EXPECT_THAT(Read("a;\"1,5\"\n", {.no_header = true}), ElementsAre("a=1,5"));
   EXPECT_THAT(Read("5\",a\tb\n", {.no_header = true}), ElementsAre(HasSubstr("--separator says which")));
+  EXPECT_THAT(Read("a;b|\"c\"\n", {.no_header = true}), ElementsAre(HasSubstr("--separator says which")));
   EXPECT_THAT(Read("1,2\n", {.no_header = true}), ElementsAre("1=2"));
   EXPECT_THAT(Read("x\ta\ny z\tb\n", {.columns = {"value", "key"}}), kClean);
 }
