@@ -86,6 +86,9 @@ absl::Status CheckJson(std::string_view text) {
   }
   Checker checker;
   nlohmann::json::sax_parse(text, &checker);
+  // The library takes a zero byte for the end of the text, and would accept anything after it.
+  if (const size_t zero = text.find('\0'); checker.status_.ok() && zero != text.npos)
+    return absl::InvalidArgumentError(absl::StrCat("is not JSON from byte ", zero + 1, " on"));
   return checker.status_;
 }
 

@@ -306,6 +306,13 @@ TEST_F(RowsTest, WhatIsInAQuotedCellDecidesNothing) {
   EXPECT_THAT(Read(R"({"text":"t","error":"e","key":"a","value":"x"})"), ElementsAre("a=x"));
 }
 
+TEST_F(RowsTest, AZeroByteDoesNotEndALineOfJson) {
+  const std::string line = R"({"key":"a","value":"x"})";
+  const std::string start(2'000'000, '\n');  // Near the start, a zero byte is taken for UTF-16.
+  EXPECT_THAT(Read(line + start + line + '\0' + ",{}}\n"),
+              ElementsAre("a=x", "2000001: is not JSON from byte 24 on"));
+}
+
 TEST_F(RowsTest, JoinedJsonFilesHaveSeveralByteOrderMarks) {
   const std::string mark = "\xef\xbb\xbf";
   const std::string first = R"({"key":"a","value":"x"})";
