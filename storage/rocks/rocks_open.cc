@@ -186,6 +186,8 @@ class Warnings final : public rocksdb::Logger {
   void Logv(const char*, va_list) override {}
   void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list arguments) override {
     if (level < GetInfoLogLevel() || level == rocksdb::HEADER_LEVEL) return;
+    // RocksDB 7.8 needs that option (see Compactor::Compact), and newer versions warn at each compaction.
+    if (std::strstr(format, "deprecated option `CompactionOptions::compression`") != nullptr) return;
     std::array<char, 1024> line{};
     std::vsnprintf(line.data(), line.size(), format, arguments);
     std::string text = line.data();

@@ -54,6 +54,7 @@ class RoundTrip(unittest.TestCase):
                 self.check()
             # A rebuild would hide a file that the other build cannot read.
             self.assertNotRegex(node.log(), "damaged|rebuil")
+            self.assertNotIn("deprecated", node.log())
 
 
 if __name__ == "__main__":
