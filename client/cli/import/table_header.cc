@@ -182,7 +182,8 @@ struct Fit {
 // How many columns a table without names has. Columns at the end are spare if all `rows` leave them empty and
 // `form` does not ask for them.
 size_t ColumnsInUse(const std::vector<RecordAhead>& rows, size_t width, const RowForm& form) {
-  if (!form.value.empty() && form.value != "*") return width;  // Other columns do not change that value.
+  // Other columns do not change a value that the user has named.
+  if (!form.value.empty() && form.value != "*" && !form.value_is_implied) return width;
   size_t filled = 2;
   for (const RecordAhead& row : rows) filled = std::max(filled, FilledWidth(row.record.cells));
   const KeyTemplate key = form.Key();
