@@ -20,6 +20,7 @@ namespace {
 constexpr size_t kRecountRowsPerStep = 2000;
 constexpr absl::Duration kSaveEvery = absl::Minutes(5);
 constexpr uint64_t kSaveAfterBytes = 128 << 20;  // of log that a start would replay
+constexpr uint64_t kLogWorthReleasing = 256 << 10;
 constexpr absl::Duration kWatchEvery = absl::Seconds(1);
 constexpr uint64_t kWatchAfterBytes = 4 << 20;  // a fast disk would fill the reserve within that second
 constexpr absl::Duration kShortageLasts = absl::Seconds(5);
@@ -217,6 +218,9 @@ void CommitThread::WatchDisk() {
   if (space.free_bytes < space.budget.warning) low_until_ = now + kShortageLasts;
   is_low_ = now < low_until_;
   store_.Tidy(space);
+  // Otherwise a closed log could keep the node full until the next regular save.
+  if (!failed_ && space.free_bytes < space.budget.puts && store_.ReleasableLogBytes() > kLogWorthReleasing)
+    save_at_ = now;
   StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.budget);
   // Flushes and compactions take space for moments. Puts would else be refused and taken by turns.
   if (!health.status.ok()) shortage_ = {health.status, now + kShortageLasts};

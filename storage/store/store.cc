@@ -153,7 +153,9 @@ absl::Status Store::SaveSums() {
     merkle_.tree(keyspace).OnSnapshotSaved();
   }
   if (!needs_log) engine_.ForgetLogBefore(log_place);
-  bytes_since_save_ = 0;
+  kept_log_.bytes =
+      std::exchange(bytes_since_save_, 0) + (log_place == kept_log_.place ? kept_log_.bytes : 0);
+  kept_log_.place = log_place;
   gc_index_.StartRecount();
   return absl::OkStatus();
 }

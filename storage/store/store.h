@@ -69,6 +69,9 @@ class Store {
   absl::Status SaveSums();
   // About how much log has been written since SaveSums last succeeded.
   uint64_t bytes_since_save() const { return bytes_since_save_; }
+  // SaveSums cannot release the log file that is in use. Once the engine has closed that file, this returns
+  // about how many bytes another call would release, at most. It lists a directory.
+  uint64_t ReleasableLogBytes() { return engine_.LogPlace() > kept_log_.place ? kept_log_.bytes : 0; }
 
   // Background work, in steps between commits.
   // Reads what the three structures do not know, and returns whether more can be read. An unreadable leaf
@@ -128,6 +131,10 @@ class Store {
   std::set<std::string> failed_rows_;  // of the batches that have failed since the last successful one
   std::map<uint32_t, Drop> drops_;     // of the keyspaces whose trees are dropping
   uint64_t bytes_since_save_ = 0;
+  struct {
+    uint64_t place = 0;
+    uint64_t bytes = 0;
+  } kept_log_;  // by the last SaveSums
 };
 
 }  // namespace gyre

@@ -4,6 +4,7 @@ import concurrent.futures
 import os
 import pathlib
 import random
+import subprocess
 import sys
 import unittest
 
@@ -115,6 +116,18 @@ class FullDisks(unittest.TestCase):
             node["refuses_writes"] for node in now["nodes"]), 120)
         first.put(b"cart", b"milk")
         self.assertEqual(len(first.scan(keys_only=True)), len(calls) + 1)
+
+    def test_a_full_node_deletes_the_log_that_its_last_snapshot_had_to_keep(self):
+        self.begin(1)
+        node = self.cluster.nodes[0]
+        # The sixth value brings the log over a 32nd of the disk, so the hashes are saved while its log file is in use.
+        for i in range(6):
+            node.put(b"%d" % i, random.Random(i).randbytes(1_000_000))
+        self.leave_free(24)
+
+        def large_logs():
+            return subprocess.run(["find", node.data_dir, "-name", "*.log", "-size", "+500k"], capture_output=True, check=False).stdout
+        wait_until("the flushed logs are deleted", lambda: not large_logs())
 
     def test_a_lack_of_inodes_is_named(self):
         self.begin(1)
