@@ -61,15 +61,22 @@ constexpr Named kLevels[] = {
     {"collectible", "gyre_collectible_rows"},
 };
 
-// Of the series that are rates.
-std::map<std::string, double> TotalsOf(const Metrics& metrics) {
+// Of the rates that follow from plain counters, which include all calls and errors.
+std::map<std::string, double> CounterTotalsOf(const Metrics& metrics) {
   std::map<std::string, double> totals;
   for (const auto& [series, metric] : kRates) totals[series] = metrics.Sum(metric);
   totals["errors/RESOURCE_EXHAUSTED"] += metrics.Sum("gyre_keyspace_calls_refused_total");
   for (const auto& [labels, value] : metrics.Read("gyre_requests_total")) {
+    if (value == 0) continue;  // Most pairs of an operation and a code never occur.
     totals["calls/" + labels.at("operation")] += value;
     if (labels.at("code") != "OK") totals["errors/" + labels.at("code")] += value;
   }
+  return totals;
+}
+
+// Of all series that are rates. This reads a file for each thread, so it is too costly for every look.
+std::map<std::string, double> TotalsOf(const Metrics& metrics) {
+  std::map<std::string, double> totals = CounterTotalsOf(metrics);
   // Buckets and not percentiles, for those of several nodes cannot be combined. Failed calls are left out:
   // a cluster that refuses every call at once would look fast.
   for (const auto& [labels, value] : metrics.Read("gyre_successful_request_seconds")) {
@@ -102,13 +109,12 @@ void Recorder::Look(const Metrics& metrics, Now now) {
     if (total > std::exchange(rise.total, total)) rise.at = now.steady;
     Note(event.name, rise.at && now.steady - *rise.at < lasts, now.steady);
   }
-  const Totals totals = TotalsOf(metrics);
-  NoteFailures(totals, now.steady);
+  NoteFailures(CounterTotalsOf(metrics), now.steady);
   if (!point_at_) {
-    totals_ = totals;
+    totals_ = TotalsOf(metrics);
     point_at_ = now;
   } else if (now.wall_ms / History::kStepMs != point_at_->wall_ms / History::kStepMs) {
-    AddPoint(metrics, totals, std::exchange(*point_at_, now).steady, now);
+    AddPoint(metrics, std::exchange(*point_at_, now).steady, now);
   }
 }
 
@@ -119,10 +125,10 @@ void Recorder::NoteFailures(const Totals& totals, Micros now) {
   Note("calls_failed", failed_at_ && now - *failed_at_ < Seconds(60), now);
 }
 
-void Recorder::AddPoint(const Metrics& metrics, const Totals& totals, Micros begun, Now now) {
+void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
   const double seconds = static_cast<double>(std::max<int64_t>((now.steady - begun).value, 1)) / 1e6;
   History::Point point;
-  for (const auto& [series, total] : totals) {
+  for (const auto& [series, total] : TotalsOf(metrics)) {
     const double more = total - std::exchange(totals_[series], total);
     if (more > 0) point[series] = static_cast<float>(more / seconds);
   }

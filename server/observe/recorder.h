@@ -36,7 +36,7 @@ class Recorder {
   using Totals = std::map<std::string, double>;  // by series
 
   void NoteFailures(const Totals& totals, Micros now);
-  void AddPoint(const Metrics& metrics, const Totals& totals, Micros begun, Now now);
+  void AddPoint(const Metrics& metrics, Micros begun, Now now);
   void Note(const std::string& condition, bool holds, Micros since);
 
   std::optional<Now> point_at_;

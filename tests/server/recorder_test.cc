@@ -61,6 +61,17 @@ TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   EXPECT_FALSE(reply.lasting_ms().contains("calls_fail"));
 }
 
+// That metric reads a file for each thread.
+TEST_F(RecorderTest, ReadsTheThreadTimesOnlyOncePerPoint) {
+  int reads = 0;
+  metrics_.AddFamily(Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total", "", [&] {
+    ++reads;
+    return Metrics::Samples();
+  });
+  for (int second = 10; second <= 30; ++second) LookAt(second);
+  EXPECT_EQ(reads, 3);
+}
+
 TEST_F(RecorderTest, RemembersABurstOfErrorsThatSpansTwoPoints) {
   Counter& failed =
       metrics_.AddCounter("gyre_requests_total", "", {{"operation", "put"}, {"code", "UNKNOWN"}});
