@@ -302,7 +302,8 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
   family.sst_partitioner_factory = opened->fences;
   rocksdb::DBOptions database = DatabaseOptions(path, options);
-  opened->env = GuardManifest(*database.env, LimitPreallocation(database.env->GetFileSystem()));
+  opened->env = GuardManifest(*database.env,
+                              LimitPreallocation(database.env->GetFileSystem(), family.write_buffer_size));
   database.env = opened->env.get();
   database.rate_limiter = opened->pace;
   if (damaged) {

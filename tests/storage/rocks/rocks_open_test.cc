@@ -54,7 +54,7 @@ TEST(RocksOpen, TheLogAfterAReplayTakesLittleSpaceInAdvance) {
       allocated += static_cast<size_t>(file.st_blocks) * 512;
   }
   EXPECT_GT(allocated, 0U);
-  EXPECT_LT(allocated, 2 * kPreallocationBytesMax);
+  EXPECT_LT(allocated, 2 * kPreallocationStepBytes);
 }
 
 }  // namespace
