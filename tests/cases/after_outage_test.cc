@@ -142,6 +142,22 @@ TEST_F(AfterOutage, AReadFromOneReplicaWaitsForNoOther) {
   EXPECT_LT(c.now() - begun, Millis(100));
 }
 
+// The links have come up only just now, as after a restart.
+TEST_F(AfterOutage, ReplicasThatAreMerelyLateCauseNoFurtherReads) {
+  c.Run(Seconds(1));
+  for (const size_t late : {0u, 1u, 2u}) {
+    c.SetFilter([late](size_t, size_t to, const Message& message) {
+      return !IsRepair(message) && !(to == late && std::holds_alternative<peer::StoreRow>(message.body));
+    });
+    c.Put((late + 1) % 3, {.key = keys[late], .value = "ada"});
+    c.Run(Millis(10));
+  }
+  c.SetFilter([](size_t, size_t, const Message& message) { return !IsRepair(message); });
+  c.Run(Seconds(60));
+  ASSERT_EQ(c.HintsHeld(), 3u);
+  EXPECT_EQ(RequestsOfDelete(keys[3]), (std::map<std::string, int>{{"fetch", 1}, {"store", 2}}));
+}
+
 TEST_F(AfterOutage, AHealthyClusterReadsOnlyAMajority) {
   const std::map<std::string, int> usual = {{"fetch", 1}, {"store", 2}};
   EXPECT_EQ(RequestsOfDelete(keys[0]), usual);

@@ -82,6 +82,7 @@ void HeartbeatJob::OnReplicasChanged(const Turn& turn) {
 void HeartbeatJob::OnPeerLost(const Turn&, NodeId node) {
   tracker_.OnPeerLost(node);
   parts_.clock.OnPeerLost(node);
+  sender_.OnPeerLost(node);
 }
 
 void HeartbeatJob::OnRefillComplete(const Turn& turn) {

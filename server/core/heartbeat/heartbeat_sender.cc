@@ -38,9 +38,29 @@ void HeartbeatSender::Broadcast(const Turn& turn) {
   broadcast_ms_ = turn.now.wall_ms;
   broadcast_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kRoundEvery);
   for (const NodeId node : ActiveMembers(turn.layouts)) {
-    if (node != turn.self && turn.Up(node)) turn.Send(node, next_op_, HeartbeatFor(turn, node));
+    if (node == turn.self) continue;
+    UpdateCaughtUp(turn, node);
+    if (turn.Up(node)) turn.Send(node, next_op_, HeartbeatFor(turn, node));
   }
   ++next_op_;
+}
+
+void HeartbeatSender::UpdateCaughtUp(const Turn& turn, NodeId node) {
+  const HintAccounting& hints = sources_.replica.hints();
+  if (!turn.Up(node) || !turn.conditions.CanStore(node, /*is_delete=*/false)) {
+    caught_up_.erase(node);
+  } else if (sources_.handoff.counted() && !hints.is_committing() && !hints.by_node().contains(node)) {
+    caught_up_.insert(node);
+  }
+}
+
+// A peer that is told of hints makes additional reads. Once it has caught up, a marker only means that it was
+// late for a write. That is usual under overload, which those reads would prolong.
+bool HeartbeatSender::OwesHintsFromOutage(NodeId node) const {
+  const std::map<NodeId, HintCount>& hints = sources_.replica.hints().by_node();
+  if (!sources_.handoff.counted()) return !hints.empty();  // More may follow for any node.
+  const auto owed = hints.find(node);
+  return owed != hints.end() && (owed->second.data > 0 || !caught_up_.contains(node));
 }
 
 void HeartbeatSender::SendTo(const Turn& turn, NodeId node) {
@@ -53,9 +73,7 @@ peer::Heartbeat HeartbeatSender::HeartbeatFor(const Turn& turn, NodeId node) con
                                sources_.clock.SampleFor(turn, node, sources_.replica.clock().newest())};
   heartbeat.condition = condition_;
   sources_.restarts.Stamp(node, heartbeat.notices);
-  // While hints are being counted, more may follow for any node.
-  const std::map<NodeId, HintCount>& hints = sources_.replica.hints().by_node();
-  heartbeat.notices.owes_hints = sources_.handoff.counted() ? hints.contains(node) : !hints.empty();
+  heartbeat.notices.owes_hints = OwesHintsFromOutage(node);
   return heartbeat;
 }
 

@@ -11,6 +11,7 @@
 // (peer::Notices).
 #pragma once
 
+#include <absl/container/flat_hash_set.h>
 #include <algorithm>
 
 #include "server/core/coordinator/restarts.h"
@@ -52,6 +53,7 @@ class HeartbeatSender {
   void RequestBroadcast() { next_round_at_ = broadcast_at_ = {}; }
   // Before the first broadcast, this requests one instead.
   void SendTo(const Turn& turn, NodeId node);
+  void OnPeerLost(NodeId node) { caught_up_.erase(node); }
 
   // This node's wall clock at the last broadcast, or 0.
   uint64_t broadcast_ms() const { return broadcast_ms_; }
@@ -66,6 +68,8 @@ class HeartbeatSender {
   bool IsUrgent(const Turn& turn, const peer::CutReport& report) const;
   bool IsUrgent(const Turn& turn, const peer::Condition& condition) const;
   void Broadcast(const Turn& turn);
+  void UpdateCaughtUp(const Turn& turn, NodeId node);
+  bool OwesHintsFromOutage(NodeId node) const;
   peer::Heartbeat HeartbeatFor(const Turn& turn, NodeId node) const;
 
   const Sources sources_;
@@ -76,6 +80,8 @@ class HeartbeatSender {
   // As last broadcast.
   peer::CutReport report_;
   peer::Condition condition_;
+  // The peers that have received all of this node's hints since they were last down or unable to store.
+  absl::flat_hash_set<NodeId> caught_up_;
 };
 
 }  // namespace gyre

@@ -205,7 +205,7 @@ struct ClockSample {
 struct Notices {
   bool stopping = false;    // The receiver must start no further call with the sender.
   bool releases = false;    // The receiver is stopping, and no call of the sender needs it any more.
-  bool owes_hints = false;  // The sender holds hints for the receiver, or is still counting its hints.
+  bool owes_hints = false;  // The sender may hold hints from an outage of the receiver.
 };
 // How well the sender can work (conditions.h). The numbers of Disk are part of the wire format.
 struct Condition {

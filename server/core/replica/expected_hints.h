@@ -5,8 +5,9 @@
 // each replica says in its answers whether it expects hints, and a read that has only such answers also
 // consults the other replicas (coordinator/fanout.h).
 //
-// Every member's heartbeat says whether it holds hints for this node. That counts only after an outage.
-// Under overload, hints come and go all the time, and further reads would add to the load.
+// Every member's heartbeat says whether it holds such hints (heartbeat/heartbeat_sender.h). That counts only
+// after an outage that this node has noticed, because release 0.6 also reports the hints of late writes.
+// Under overload, those come and go all the time, and further reads would add to the load.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
