@@ -69,6 +69,15 @@ absl::StatusOr<CutRecord> Gather::Merged(ConflictRule rule) const {
   return current ? *std::move(current) : outdated.value_or(CutRecord{});
 }
 
+const CutRecord* Gather::CommonAnswer() const {
+  const CutRecord* first = nullptr;
+  for (const CutRecord* const answer : Answers()) {
+    if (first == nullptr) first = answer;
+    if (!SameRecord(first->record, answer->record)) return nullptr;
+  }
+  return first;
+}
+
 uint64_t Gather::highest_cut() const {
   return std::ranges::max_element(records_.begin(), records_.begin() + fanout_.replicas().size(), {},
                                   &CutRecord::cut)

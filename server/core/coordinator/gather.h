@@ -51,6 +51,9 @@ class Gather {
   // row. A replica's missing row counts as a delete only against an answer from below Cuts::forgotten.
   // DATA_LOSS when one cannot be decoded.
   absl::StatusOr<CutRecord> Merged(ConflictRule rule) const;
+  // One of the good answers if they all hold the same record, or else nullptr. Such answers need no merge and
+  // no repair. The record has not been checked for damage. Valid while this object is unchanged.
+  const CutRecord* CommonAnswer() const;
   uint64_t highest_cut() const;  // of the answers
   // Whether the answers are ambiguous. Suppose that replica A has returned an old value, and replica C lacks
   // it, under a stable cut that was unknown when the read began. Either C has lost the value, or it was

@@ -122,7 +122,9 @@ void ReadOp::CheckQuorum(const Turn& turn) {
     return Restart(turn);
   }
 
-  const absl::StatusOr<CutRecord> merged = gather_.Merged(keyspace_.conflict);
+  // The replicas usually agree, and then the record is decoded only once, for the reply.
+  const CutRecord* const common = gather_.CommonAnswer();
+  const absl::StatusOr<CutRecord> merged = common ? *common : gather_.Merged(keyspace_.conflict);
   if (!TryReply(turn, merged)) return;
   if (!fanout.waiting() || env().draining) return RepairAndEnd(turn, merged);
   stage_ = Stage::kLingering;

@@ -31,7 +31,7 @@ class Quorum {
   }
   // Each of two groups must reach its own quorum; the second may be empty.
   constexpr Quorum(int slots, Group first, Group second)
-      : slots_(static_cast<uint8_t>(slots)), groups_{first, second} {
+      : slots_(static_cast<uint8_t>(slots)), verdict_(Verdict::kPending), groups_{first, second} {
     assert(slots <= kSlotsMax);
     assert(1 <= first.need);
     for (const Group& group : groups_) assert(group.need <= Count(group.slots));
@@ -43,16 +43,7 @@ class Quorum {
   constexpr Verdict No(int slot) { return Record(slot, no_); }
 
   // Once settled, a verdict never changes.
-  constexpr Verdict verdict() const {
-    bool met = true;
-    for (const Group& group : groups_) {
-      if (Count(yes_ & group.slots) >= group.need) continue;
-      met = false;
-      const int left = Count(group.slots & ~no_);
-      if (left < group.need) return Verdict::kLost;  // `need` can no longer be reached
-    }
-    return met ? Verdict::kMet : Verdict::kPending;
-  }
+  constexpr Verdict verdict() const { return verdict_; }
   // Of the group that has furthest to go.
   constexpr int acks() const { return Count(yes_ & furthest().slots); }
   constexpr int need() const { return furthest().need; }
@@ -73,7 +64,17 @@ class Quorum {
     assert(0 <= slot);
     assert(slot < slots_);
     if (!Answered(slot)) side = static_cast<Slots>(side | 1u << slot);
-    return verdict();
+    return verdict_ = Decide();
+  }
+  constexpr Verdict Decide() const {
+    bool met = true;
+    for (const Group& group : groups_) {
+      if (Count(yes_ & group.slots) >= group.need) continue;
+      met = false;
+      const int left = Count(group.slots & ~no_);
+      if (left < group.need) return Verdict::kLost;  // `need` can no longer be reached
+    }
+    return met ? Verdict::kMet : Verdict::kPending;
   }
   constexpr const Group& furthest() const {
     const auto lacks = [&](const Group& g) { return g.need - Count(yes_ & g.slots); };
@@ -81,6 +82,7 @@ class Quorum {
   }
 
   uint8_t slots_ = 0;
+  Verdict verdict_ = Verdict::kMet;  // Always Decide(). Operations ask for it many times for each answer.
   Slots yes_ = 0;
   Slots no_ = 0;
   std::array<Group, 2> groups_ = {};

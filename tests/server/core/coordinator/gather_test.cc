@@ -85,6 +85,18 @@ TEST_F(GatherTest, ALateAnswerStillCountsTowardTheRepair) {
   EXPECT_EQ(gather.Stale(gather.Merged(kRule)->record), Nodes{kA});
 }
 
+TEST_F(GatherTest, AnAnswerIsCommonOnlyWhileAllAreEqual) {
+  Gather gather = Of(3);
+  EXPECT_EQ(gather.CommonAnswer(), nullptr);
+  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  Answer(gather, kA, record);
+  Answer(gather, kB, Encoded(RecordOf("v", kA, 1)));
+  ASSERT_NE(gather.CommonAnswer(), nullptr);
+  EXPECT_EQ(*gather.CommonAnswer()->record, *record);
+  Answer(gather, kC, nullptr);
+  EXPECT_EQ(gather.CommonAnswer(), nullptr);
+}
+
 TEST_F(GatherTest, BytesThatAreNoRecordAreAnError) {
   Gather gather = Of(2);
   Answer(gather, kA, Encoded(RecordOf("v", kA, 1)));
