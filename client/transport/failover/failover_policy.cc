@@ -100,7 +100,10 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
   }
   SetTimeouts(call, now);
   Queued(call.options.deadline);
-  if (history.is_trial) Queued(EarlyFailoverAt(call));
+  if (history.is_trial) {
+    may_hold_trial_ = true;
+    Queued(EarlyFailoverAt(call));
+  }
   return bounds;
 }
 
@@ -186,10 +189,12 @@ FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at)
   const Duration pause = std::chrono::nanoseconds(500) * static_cast<int64_t>(calls_.size());
   expire_at_ = std::max(calls_.NextDeadline(), now + pause);
   for (const Outstanding::Entry& call : decision.timed_out) NoteUnanswered(call, now);
-  if (!detector_.is_hung() && !statistics_.outliers.any_ejected()) return decision;
+  if (!detector_.is_hung() && !may_hold_trial_) return decision;
+  may_hold_trial_ = false;
   decision.failed_over = calls_.TakeIf([&](Outstanding::Entry& call) {
     if (FailsOverEarly(call, now)) return true;
     expire_at_ = std::min(expire_at_, EarlyFailoverAt(call));
+    may_hold_trial_ |= call.history->is_trial && call.early_at != TimePoint::max();
     return false;
   });
   for (const Outstanding::Entry& call : decision.failed_over) NoteUnanswered(call, now);

@@ -79,6 +79,7 @@ class FailoverPolicy {
   SlowAnswers slow_reads_;
   SlowAnswers slow_writes_;
   TimePoint expire_at_ = TimePoint::max();  // No call leaves before.
+  bool may_hold_trial_ = false;  // If not, only a hang makes calls fail over early, and Tick saves a search.
   TimePoint read_succeeded_at_;
   TimePoint write_succeeded_at_;
   // The PingPatience of the last call that was sent, and the least since the last answer.
