@@ -128,13 +128,20 @@ void AwaitSettled(World& world, Cluster& cluster, Operator& person) {
 void SetClocksRightIfSplit(World& world, Cluster& cluster) {
   std::vector<uint64_t> times;
   bool all_checked = true;
+  bool ignores_step = false;
   for (SimNode* node : cluster.Members()) {
     times.push_back(node->Time().wall_ms);
     all_checked = all_checked && node->lane().node().clock().checked();
+    ignores_step = ignores_step || node->lane().node().cluster_clock().filter().step_ms() != 0;
   }
   std::ranges::sort(times);
   const uint64_t drift_ms = cluster.Members().front()->lane().node().limits().drift_ms;
-  if (all_checked || times[times.size() / 2] - times[(times.size() - 1) / 2] <= drift_ms) return;
+  if (all_checked) return;
+  if (times[times.size() / 2] - times[(times.size() - 1) / 2] <= drift_ms) {
+    // The machines' clocks agree, but the nodes may still be ignoring the last steps.
+    if (ignores_step) world.RunUntil(world.now() + StepFilter::kLasting + kCalm);
+    return;
+  }
   world.Trace("operator", [] { return std::string("sets the clocks right"); });
   for (SimNode* node : cluster.Living()) node->SetExactClock();
   // To each node the correction is a step, which no majority confirms.
