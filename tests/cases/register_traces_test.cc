@@ -402,6 +402,24 @@ TEST_F(MovingRegisters, ANewReplicaIsNoLongerClosedOnceALeavingVoterReturns) {
   EXPECT_FALSE(cluster.core(spare).voter_recovery().closed());
 }
 
+TEST_F(MovingRegisters, ANewReplicaAwaitsTheAnswerOfALeavingVoterThatIsUp) {
+  Put(a, "x");
+  hold = [&](size_t, size_t to, const Message& message) {
+    return to == spare && std::holds_alternative<peer::Reach>(message.body);
+  };
+  BeginMove(/*paused=*/false);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).rebalance().synced(); }));
+  LoseStore(b);
+  cluster.Kill(c);
+  hold = [&](size_t from, size_t to, const Message& message) {
+    return from == c && to == spare && std::holds_alternative<peer::Reach>(message.body);
+  };
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).voter_recovery().closed(); }));
+  cluster.Start(c);
+  cluster.Run(Seconds(2));
+  EXPECT_FALSE(cluster.core(spare).voter_recovery().closed());
+}
+
 TEST_F(MovingRegisters, SoDoesWhoStaysWhenReplicasGetFewer) {
   const uint64_t ballot = BallotIn(1000);
   ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));

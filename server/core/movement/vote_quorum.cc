@@ -21,11 +21,11 @@ bool IsMet(const RangeDuty& duty, const VoterAnswers& answers) {
   });
 }
 
-bool IsHopeless(const RangeDuty& duty, const VoterAnswers& answers, const Layouts& layouts) {
+bool IsHopeless(const RangeDuty& duty, const VoterAnswers& answers, const Turn& turn) {
   const auto may_vote = [&](NodeId node) {
     if (duty.unreadable.contains(node)) return false;
     if (answers.contains(node)) return IsSource(duty, answers, node);
-    return layouts.view->ring.IndexOf(node) >= 0 && !layouts.GaveUp(node);
+    return (turn.Up(node) || turn.view()->ring.IndexOf(node) >= 0) && !turn.layouts.GaveUp(node);
   };
   return !duty.votes && !duty.loss_accepted &&
          std::cmp_less(std::ranges::count_if(duty.others, may_vote), duty.need);

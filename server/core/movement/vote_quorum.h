@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "server/core/message/message.h"
+#include "server/core/message/turn.h"
 
 namespace gyre {
 
@@ -35,7 +35,8 @@ bool IsSource(const RangeDuty& duty, const VoterAnswers& answers, NodeId node);
 // lost than necessary.
 bool IsMet(const RangeDuty& duty, const VoterAnswers& answers);
 // Whether too few voters are left. A member that is down is expected back, unless it was declared dead. A
-// node that leaves the cluster is not, because it is often removed for being dead.
-bool IsHopeless(const RangeDuty& duty, const VoterAnswers& answers, const Layouts& layouts);
+// node that leaves the cluster is not, because it is often removed for being dead. But while it is up, its
+// answer is awaited.
+bool IsHopeless(const RangeDuty& duty, const VoterAnswers& answers, const Turn& turn);
 
 }  // namespace gyre

@@ -91,7 +91,7 @@ void VoterRecovery::Advance(const Turn& turn) {
       Ask(turn, Stage::kAsking);
     return;
   }
-  const auto is_hopeless = [&](const RangeDuty& duty) { return IsHopeless(duty, answers_, turn.layouts); };
+  const auto is_hopeless = [&](const RangeDuty& duty) { return IsHopeless(duty, answers_, turn); };
   closed_ = closed_ && std::ranges::any_of(duties_, is_hopeless);  // A voter may have returned.
   if (!comparisons_.empty()) return;
   by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.refilling());
@@ -138,8 +138,7 @@ bool VoterRecovery::GoesByRange(const Turn& turn) const {
 // Each replica may have a round under way that counts on the lost store, so a majority of them is not enough.
 bool VoterRecovery::CanGoAhead(const Turn& turn, const RangeDuty& duty) const {
   const auto has_answered = [&](NodeId node) { return answers_.contains(node) || turn.layouts.GaveUp(node); };
-  if (duty.votes || !std::ranges::all_of(duty.others, has_answered) ||
-      IsHopeless(duty, answers_, turn.layouts))
+  if (duty.votes || !std::ranges::all_of(duty.others, has_answered) || IsHopeless(duty, answers_, turn))
     return false;
   return !parts_.replica.state().AwaitsRefill(RowKeyFloor(duty.keyspace, duty.range.end.value));
 }
@@ -177,7 +176,7 @@ bool VoterRecovery::AllAnswered(const Turn& turn) const {
 
 void VoterRecovery::OnLossAccepted(const Turn& turn) {
   for (RangeDuty& duty : duties_) {
-    if (closed_ && IsHopeless(duty, answers_, turn.layouts)) duty.loss_accepted = true;
+    if (closed_ && IsHopeless(duty, answers_, turn)) duty.loss_accepted = true;
   }
 }
 
