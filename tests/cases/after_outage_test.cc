@@ -169,5 +169,27 @@ TEST_F(AfterOutage, AHealthyClusterReadsOnlyAMajority) {
   EXPECT_EQ(RequestsOfDelete(keys[0]), usual);
 }
 
+// One fallback hangs, so the put lingers, and stores its marker only after the replicas have returned.
+TEST(AfterOutageOfFive, AMarkerThatIsStoredLateStillCounts) {
+  ScriptedCluster c{{.nodes = 5}};
+  int i = 0;
+  while (std::ranges::max(c.ReplicasOf(KeyOf(i))) > 2) ++i;
+  const std::string key = KeyOf(i);
+  c.Run(Seconds(1));
+  c.Part({0, 1});
+  c.Run(Millis(100));
+  c.SetFilter([](size_t, size_t to, const Message& message) {
+    return !AfterOutage::IsRepair(message) &&
+           !(to == 4 && std::holds_alternative<peer::StoreRow>(message.body));
+  });
+  ASSERT_EQ(c.Ask(2, PutCall{.key = key, .value = "ada"}, Seconds(4)).status, absl::OkStatus());
+  c.SetDelay([](size_t from, size_t, const Message&) { return Millis(from == 2 ? 200 : 1); });
+  c.Mend();
+  c.Run(Seconds(20));
+  ASSERT_TRUE(c.OnDisk(0, key).empty());
+  ASSERT_TRUE(c.OnDisk(1, key).empty());
+  EXPECT_EQ(c.Values(0, key, /*r=*/{}), std::vector<std::string>{"ada"});
+}
+
 }  // namespace
 }  // namespace gyre::cases

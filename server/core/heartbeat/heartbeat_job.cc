@@ -11,7 +11,7 @@ HeartbeatJob::HeartbeatJob(const Parts& parts, const CutMarks& stored, OpId firs
     : parts_(parts),
       tracker_(stored, drift_ms(), parts.replica.state(), parts.replica.watermarks()),
       stable_cut_(tracker_, parts.replica.watermarks(), drift_ms(), parts.replica.clock().last_counter()),
-      sender_({parts.clock, parts.restarts, parts.replica, parts.handoff}, first_op) {}
+      sender_({parts.clock, parts.restarts, parts.replica, parts.handoff, parts.coordinator}, first_op) {}
 
 void HeartbeatJob::Tick(const Turn& turn) {
   const bool incomplete = !parts_.replica.state().all_complete();

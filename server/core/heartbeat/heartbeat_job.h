@@ -41,7 +41,7 @@ class HeartbeatJob final : public BackgroundJob {
   }
   void OnHeartbeat(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::Heartbeat& heartbeat);
   void OnReplicasChanged(const Turn& turn) override;
-  void OnPeerUp(const Turn& turn, NodeId node) override { sender_.SendTo(turn, node); }
+  void OnPeerUp(const Turn& turn, NodeId node) override { sender_.OnPeerUp(turn, node); }
   void OnPeerLost(const Turn&, NodeId node) override;
   void OnRefillComplete(const Turn& turn);
   void OnWatermarksCommitted(const CutMarks& marks, bool ok);

@@ -37,21 +37,25 @@ bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::Condition& conditio
 void HeartbeatSender::Broadcast(const Turn& turn) {
   broadcast_ms_ = turn.now.wall_ms;
   broadcast_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kRoundEvery);
+  const OpId oldest_op = sources_.coordinator.OldestOp();
   for (const NodeId node : ActiveMembers(turn.layouts)) {
-    if (node == turn.self) continue;
-    UpdateCaughtUp(turn, node);
-    if (turn.Up(node)) turn.Send(node, next_op_, HeartbeatFor(turn, node));
+    if (node == turn.self || !turn.Up(node)) continue;
+    UpdateCatchingUp(turn, node, oldest_op);
+    turn.Send(node, next_op_, HeartbeatFor(turn, node));
   }
   ++next_op_;
 }
 
-void HeartbeatSender::UpdateCaughtUp(const Turn& turn, NodeId node) {
-  const HintAccounting& hints = sources_.replica.hints();
-  if (!turn.Up(node) || !turn.conditions.CanStore(node, /*is_delete=*/false)) {
-    caught_up_.erase(node);
-  } else if (sources_.handoff.counted() && !hints.is_committing() && !hints.by_node().contains(node)) {
-    caught_up_.insert(node);
+void HeartbeatSender::UpdateCatchingUp(const Turn& turn, NodeId node, OpId oldest_op) {
+  if (!turn.conditions.CanStore(node, /*is_delete=*/false)) {
+    catching_up_[node] = sources_.coordinator.next_op();
+    return;
   }
+  const auto peer = catching_up_.find(node);
+  if (peer == catching_up_.end() || oldest_op < peer->second) return;
+  const HintAccounting& hints = sources_.replica.hints();
+  if (sources_.handoff.counted() && !hints.is_committing() && !hints.by_node().contains(node))
+    catching_up_.erase(peer);
 }
 
 // A peer that is told of hints makes additional reads. Once it has caught up, a marker only means that it was
@@ -60,7 +64,7 @@ bool HeartbeatSender::OwesHintsFromOutage(NodeId node) const {
   const std::map<NodeId, HintCount>& hints = sources_.replica.hints().by_node();
   if (!sources_.handoff.counted()) return !hints.empty();  // More may follow for any node.
   const auto owed = hints.find(node);
-  return owed != hints.end() && (owed->second.data > 0 || !caught_up_.contains(node));
+  return owed != hints.end() && (owed->second.data > 0 || catching_up_.contains(node));
 }
 
 void HeartbeatSender::SendTo(const Turn& turn, NodeId node) {

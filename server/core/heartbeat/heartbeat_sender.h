@@ -11,9 +11,10 @@
 // (peer::Notices).
 #pragma once
 
-#include <absl/container/flat_hash_set.h>
+#include <absl/container/flat_hash_map.h>
 #include <algorithm>
 
+#include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/restarts.h"
 #include "server/core/heartbeat/cluster_clock.h"
 #include "server/core/repair/handoff.h"
@@ -31,6 +32,7 @@ class HeartbeatSender {
     const Restarts& restarts;
     const Replica& replica;
     const Handoff& handoff;
+    const Coordinator& coordinator;
   };
   // `first_op` is above every id of this node's earlier runs.
   HeartbeatSender(const Sources& sources, OpId first_op) : sources_(sources), next_op_(first_op) {}
@@ -53,7 +55,11 @@ class HeartbeatSender {
   void RequestBroadcast() { next_round_at_ = broadcast_at_ = {}; }
   // Before the first broadcast, this requests one instead.
   void SendTo(const Turn& turn, NodeId node);
-  void OnPeerLost(NodeId node) { caught_up_.erase(node); }
+  void OnPeerUp(const Turn& turn, NodeId node) {
+    catching_up_[node] = sources_.coordinator.next_op();
+    SendTo(turn, node);
+  }
+  void OnPeerLost(NodeId node) { catching_up_.erase(node); }
 
   // This node's wall clock at the last broadcast, or 0.
   uint64_t broadcast_ms() const { return broadcast_ms_; }
@@ -68,7 +74,7 @@ class HeartbeatSender {
   bool IsUrgent(const Turn& turn, const peer::CutReport& report) const;
   bool IsUrgent(const Turn& turn, const peer::Condition& condition) const;
   void Broadcast(const Turn& turn);
-  void UpdateCaughtUp(const Turn& turn, NodeId node);
+  void UpdateCatchingUp(const Turn& turn, NodeId node, OpId oldest_op);
   bool OwesHintsFromOutage(NodeId node) const;
   peer::Heartbeat HeartbeatFor(const Turn& turn, NodeId node) const;
 
@@ -80,8 +86,9 @@ class HeartbeatSender {
   // As last broadcast.
   peer::CutReport report_;
   peer::Condition condition_;
-  // The peers that have received all of this node's hints since they were last down or unable to store.
-  absl::flat_hash_set<NodeId> caught_up_;
+  // The peers that were down or unable to store, until they have received all hints from that time. Each has
+  // the id of the first operation after its outage, because earlier ones store their markers when they end.
+  absl::flat_hash_map<NodeId, OpId> catching_up_;
 };
 
 }  // namespace gyre
