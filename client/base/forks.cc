@@ -1,10 +1,10 @@
 // Handlers that every fork runs.
 #include "client/base/forks.h"
 
+#include <absl/strings/str_cat.h>
 #include <atomic>
 #include <grpc/grpc.h>
 #include <pthread.h>
-#include <string>
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -36,19 +36,16 @@ uint64_t Forks() {
 
 absl::Status InItsProcess(uint64_t forks_at_its_making) {
   if (forks == forks_at_its_making) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      std::string(
-          "this client was made before the process was forked, and its threads are not in the child") +
-      kInstead);
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this client was made before the process was forked, and its threads are not in the child", kInstead));
 }
 
 absl::Status GrpcMayBeUsed() {
   Forks();  // counts from here on
   if (!grpc_lost) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      std::string(
-          "this process was forked while a client was alive, and gRPC cannot be restarted in the child") +
-      kInstead);
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this process was forked while a client was alive, and gRPC cannot be restarted in the child",
+      kInstead));
 }
 
 }  // namespace sdk_v1

@@ -4,6 +4,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <algorithm>
+#include <set>
 
 #include "client/admin/cluster_ring.h"
 #include "client/backup/cluster_access.h"

@@ -154,10 +154,10 @@ absl::Status CheckMachines(const View& base, const View& next, const ClusterStat
     const bool together = !changes.add.empty() || base.layout.keyspaces == next.layout.keyspaces;
     if (together) reason = FailureReason::kNeedsZones;
     // Release 0.5 searches this text for frozen::kPlanWithZones (ring/frozen_phrases.h).
-    text +=
-        std::string(". Keep each machine within one zone, and have a zone for each replica ") +
-        "(gyre cluster plan sets zones): " + (together ? "plan again with " : "first apply a plan with ") +
-        found->ZoneOptions(kZoneOptionsBytes);
+    text += ". Keep each machine within one zone, and have a zone for each replica ";
+    text += "(gyre cluster plan sets zones): ";
+    text += together ? "plan again with " : "first apply a plan with ";
+    text += found->ZoneOptions(kZoneOptionsBytes);
   }
   if (found->declared && !IsRepair(base, plan.changes, statistics))
     return WithFailureReason(absl::FailedPreconditionError("nothing was changed, because " + text), reason);
