@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "client/dynamodb/expression/condition.h"
 #include "client/dynamodb/item/number.h"
 
 namespace gyre::dynamodb {
