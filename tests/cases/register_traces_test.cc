@@ -326,6 +326,18 @@ struct MovingRegisters : RegisterTraces {
     cluster.BeginMove(next);
     cluster.Run(Millis(50));
   }
+
+  // The spare has its rows but no vote yet. Then b loses its store, and c, which is leaving, is killed.
+  void LoseTwoVotersDuringAMove() {
+    Put(a, "x");
+    hold = [&](size_t, size_t to, const Message& message) {
+      return to == spare && std::holds_alternative<peer::Reach>(message.body);
+    };
+    BeginMove(/*paused=*/false);
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).rebalance().synced(); }));
+    LoseStore(b);
+    cluster.Kill(c);
+  }
 };
 
 TEST_F(MovingRegisters, EachLayoutNeedsItsMajority) {
@@ -385,14 +397,7 @@ TEST_F(MovingRegisters, ANewReplicaInheritsPromises) {
 
 // The status would advise accepting a loss for as long as the comparisons take.
 TEST_F(MovingRegisters, ANewReplicaIsNoLongerClosedOnceALeavingVoterReturns) {
-  Put(a, "x");
-  hold = [&](size_t, size_t to, const Message& message) {
-    return to == spare && std::holds_alternative<peer::Reach>(message.body);
-  };
-  BeginMove(/*paused=*/false);
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).rebalance().synced(); }));
-  LoseStore(b);
-  cluster.Kill(c);
+  ASSERT_NO_FATAL_FAILURE(LoseTwoVotersDuringAMove());
   hold = [&](size_t from, size_t, const Message& message) {
     return from == spare && std::holds_alternative<peer::CompareSums>(message.body);
   };
@@ -403,14 +408,7 @@ TEST_F(MovingRegisters, ANewReplicaIsNoLongerClosedOnceALeavingVoterReturns) {
 }
 
 TEST_F(MovingRegisters, ANewReplicaAwaitsTheAnswerOfALeavingVoterThatIsUp) {
-  Put(a, "x");
-  hold = [&](size_t, size_t to, const Message& message) {
-    return to == spare && std::holds_alternative<peer::Reach>(message.body);
-  };
-  BeginMove(/*paused=*/false);
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).rebalance().synced(); }));
-  LoseStore(b);
-  cluster.Kill(c);
+  ASSERT_NO_FATAL_FAILURE(LoseTwoVotersDuringAMove());
   hold = [&](size_t from, size_t to, const Message& message) {
     return from == c && to == spare && std::holds_alternative<peer::Reach>(message.body);
   };
