@@ -17,7 +17,7 @@ target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)
 # The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
-set(GYRE_SOVERSION 0.7)
+set(GYRE_SOVERSION 0.8)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
                                           SOVERSION ${GYRE_SOVERSION})
 
@@ -33,7 +33,7 @@ include(CMakeFindDependencyMacro)
 find_dependency(absl)
 include(${CMAKE_CURRENT_LIST_DIR}/gyreTargets.cmake)
 ]])
-# A program that was written against one release builds with every later one.
+# A program may ask for the release that it was written against, and gets any later one.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/gyreConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 # Relative to where the file lies, so that an installed tree may be moved.
 file(RELATIVE_PATH GYRE_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
@@ -61,6 +61,7 @@ install(DIRECTORY ${gyre_headers}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPO
 
 # For clients in other languages.
 set(gyre_share ${CMAKE_INSTALL_DATADIR}/gyre)
+# The example clients in Python and Node use these paths, and so do the programs that are based on them.
 install(FILES proto/kv.proto proto/admin.proto DESTINATION ${gyre_share}/proto COMPONENT dev)
 # Protobuf registers files by path, and applications have a proto/admin.proto of their own.
 foreach(stem kv admin)

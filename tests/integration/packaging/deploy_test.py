@@ -113,7 +113,7 @@ class DebianPackages(unittest.TestCase):
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
     def test_there_are_six(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-http", "gyre-server", "libgyre-dev", "libgyre0.7"])
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-http", "gyre-server", "libgyre-dev", "libgyre0.8"])
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
@@ -131,15 +131,15 @@ class DebianPackages(unittest.TestCase):
             output("dpkg", "-x", package, root)
         programs = {**ENVIRONMENT, "LD_LIBRARY_PATH": os.path.join(root, "usr", "lib")}
         gyre = os.path.join(root, "usr", "bin", "gyre")
-        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.7.0\n")
-        self.assertIn("gyred 0.7.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
+        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.8.0\n")
+        self.assertIn("gyred 0.8.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
         # The settings that the package brings are whole and right.
         shown = output(os.path.join(root, "usr", "bin", "gyred"), "--config", os.path.join(root, "usr/share/gyre/gyred.toml"),
                        "--print-config", environment=programs)
         self.assertIn('"/var/lib/gyre/node"', shown)
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
-                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.7", "lib/pkgconfig/gyre.pc",
+                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.8", "lib/pkgconfig/gyre.pc",
                      "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/proto/kv.proto",
                      "share/gyre/gyre/v1/admin.proto", "share/gyre/openapi.yaml", "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)

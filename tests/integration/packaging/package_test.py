@@ -47,7 +47,7 @@ void Greet(const std::string&), SayOutOfStock(), Lead(uint64_t);
 extern gyre::Client client;
 """
 USES = {
-    "members": "3 members, client 0.7.0\n",
+    "members": "3 members, client 0.8.0\n",
     "deletes": "d/e\n",
     "refused": "INVALID_ARGUMENT: endpoints is empty: give at least one HOST:PORT\n",
 }
@@ -154,7 +154,7 @@ class Package(ClusterTest):
 
     def test_by_pkg_config(self):
         environment = {**ENVIRONMENT, "PKG_CONFIG_PATH": os.path.join(self.lib, "pkgconfig"), "LD_LIBRARY_PATH": self.lib}
-        self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.7.0\n")
+        self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.8.0\n")
         flags = shlex.split(self.tool("pkg-config", "--cflags", "--libs", "gyre", environment=environment))
         application = os.path.join(self.directory, "application")
         self.tool("g++", "-std=c++20", os.path.join(APPLICATION, "main.cc"), *flags, "-o", application)
@@ -162,8 +162,8 @@ class Package(ClusterTest):
 
     def test_the_library_shows_its_interface_and_nothing_else(self):
         library = os.path.join(self.lib, "libgyre.so")
-        self.assertEqual(os.readlink(library), "libgyre.so.0.7")
-        self.assertIn("libgyre.so.0.7", self.tool("objdump", "-p", library).split("SONAME")[1].split("\n")[0])
+        self.assertEqual(os.readlink(library), "libgyre.so.0.8")
+        self.assertIn("libgyre.so.0.8", self.tool("objdump", "-p", library).split("SONAME")[1].split("\n")[0])
         names = self.tool("nm", "--dynamic", "--defined-only", "--demangle", library).splitlines()
         self.assertTrue(any("gyre::" in name and "Client::Connect" in name for name in names))
         # Weak symbols are what the compiler makes of templates of others; ours are strong.
