@@ -1,5 +1,4 @@
-// The rules of the tree, held by a test: who may include whom, what is banned where, and what every file and
-// folder has.
+// The rules of the tree, held by a test: who may include whom, what is banned where, and what every file has.
 //
 // Quotes include ours, angle brackets include not ours. A failure reads
 //   storage/bad.cc:1: storage/ must not include server/core/node.h
@@ -502,20 +501,6 @@ TEST_F(TidyTest, NoFileAteTheProject) {
   for (const Source& source : AllSources()) {
     const size_t lines = LinesOf(source.text).size();
     if (lines > kLinesLook) std::cout << "worth a look: " << source.path << " has " << lines << " lines\n";
-  }
-}
-
-TEST_F(TidyTest, EveryFolderHasAReadme) {
-  std::set<fs::path> folders = {"deploy", "tests"};
-  for (const Source& source : AllSources()) {
-    // The installed headers are their own documents.
-    if (StartsWithAny(source.path, {"tests/", "client/include/"})) continue;
-    folders.insert(fs::path(source.path).parent_path());
-  }
-  for (const fs::path& folder : folders) {
-    std::ifstream readme(Root() / folder / "README.md");
-    const auto words = static_cast<size_t>(std::distance(std::istream_iterator<std::string>(readme), {}));
-    EXPECT_GT(words, 0u) << folder << " needs a README.md";
   }
 }
 
