@@ -277,12 +277,11 @@ const Ban kBans[] = {
      "SteadyNow and a timeout, or the cluster's time",
      {"tests/", "client/backup/s3/http.cc", "client/backup/s3/settings.cc", "client/cli/backup/",
       "server/console/console.cc", "server/security/certificate_watch.cc"}},
-    // The last three exceptions read errors that gRPC and RocksDB report only as text.
+    // The exceptions outside tests/ read errors that gRPC and RocksDB report only as text.
     {"",
      kMessageSearch,
      "a Reason or a kind",
-     {"tests/", "proto/older_nodes.h", "client/base/credentials.cc", "client/cli/base/session.cc",
-      "storage/rocks/rocks_open.cc"}},
+     {"tests/", "client/base/credentials.cc", "client/cli/base/session.cc", "storage/rocks/rocks_open.cc"}},
     // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
     {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
      "a listing of the directory, as storage/rocks/rocks_logs.cc does"},
