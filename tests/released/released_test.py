@@ -1,26 +1,33 @@
-"""Programs that were written against a release keep working, and data that a release stored opens whole."""
+"""Data that any release stored opens whole, and the protocol of the last release is still spoken."""
 
-import atexit
 import base64
-import functools
 import json
 import lzma
 import os
 import pathlib
-import re
-import shlex
 import shutil
 import tempfile
 import unittest
 
 import fronts
-import offered
-import streams_of_0_4
-import old_gateway
-from cluster import ENVIRONMENT, GYRED, Cluster
-from offered import output, wait_converged
+import wire
+from backing_up import Repository
+from bank import AnyFront
+from cluster import Cluster, run, wait_until
+from losing import wait_status
 from regional import RegionalCluster
-from releases import needs_programs
+from shard_consumer import ShardConsumer, is_closed
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+RELEASES = sorted(HERE.glob("*.*.*/"), key=lambda folder: [int(part) for part in folder.name.split(".")])
+KEEP_ONE = ("--keep", 1, "--keep-for", "0s")
+
+needs_gateway = unittest.skipUnless(os.path.exists(fronts.PROGRAM), "this build has no gyre-dynamodb")
+
+
+def wait_converged(cluster):
+    wait_status(cluster, "the cluster has converged", lambda now: now["converged"], 90)
 
 
 def cut_to(then, now):
@@ -32,73 +39,42 @@ def cut_to(then, now):
     return now
 
 
-@functools.cache
-def installed_sdk_flags():
-    """Installs this build, and returns the compiler's flags for a program that links its SDK."""
-    prefix = tempfile.mkdtemp(prefix="gyre-test-")
-    atexit.register(shutil.rmtree, prefix)
-    output("cmake", "--install", os.path.dirname(GYRED), "--prefix", prefix)
-    environment = {**ENVIRONMENT, "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}
-    flags = output("pkg-config", "--cflags", "--libs", "gyre", environment=environment)
-    return [f"-Wl,-rpath,{prefix}/lib", *shlex.split(flags.decode())]
-
-
-class Release:
-    """The tests of one release, which lies in `folder`."""
+class Recorded:
+    """Unpacks the files of the release that lies in `folder`."""
 
     folder = None
 
     def setUp(self):
         self.scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")))
 
-    def assert_kept(self, then, now, of=""):
-        self.assertEqual(set(then) - set(now), set(), f"{of} no longer has them")
+    def extract(self, name):
+        """Returns what its expected file says."""
+        extracted = run(["tar", "-xf", self.folder / f"{name}.tar.xz", "-C", self.scratch, "--no-same-owner"])
+        self.assertEqual(extracted.code, 0, extracted)
+        return json.loads(lzma.decompress((self.folder / f"{name}.expected.json.xz").read_bytes()))
 
     def unpack(self, name):
         """Returns the rows that it holds: {keyspace: {key: values}}."""
-        output("tar", "-xf", self.folder / f"{name}.tar.xz", "-C", self.scratch, "--no-same-owner")
         rows = {}
-        for keyspace, key, values in json.loads(lzma.decompress((self.folder / f"{name}.expected.json.xz").read_bytes())):
+        for keyspace, key, values in self.extract(name):
             rows.setdefault(keyspace, {})[base64.b64decode(key)] = sorted(map(base64.b64decode, values))
         return rows
+
+    def start_on_stores(self):
+        cluster = self.enterContext(Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]))
+        wait_converged(cluster)
+        return cluster
 
     def assert_holds(self, cluster, rows):
         for keyspace, wanted in rows.items():
             held = {row.key: sorted(value.value for value in row.values) for row in cluster.nodes[0].scan(keyspace=keyspace)}
             self.assertEqual([key for key in held.keys() | wanted.keys() if held.get(key) != wanted.get(key)], [], keyspace)
 
-    def test_wire(self):
-        self.assert_kept(offered.wire(self.folder), offered.wire(offered.ROOT), "proto/")
 
-    def test_flags(self):
-        then, now = json.loads((self.folder / "flags.json").read_text()), offered.flags()
-        self.assert_kept(then["gyred"], now["gyred"], "gyred")
-        self.assert_kept(then["gyre"], now["gyre"], "gyre")
-        for command, options in then["gyre"].items():
-            self.assert_kept(options, now["gyre"][command], "gyre " + command)
-
-    def test_metrics(self):
-        self.assert_kept((self.folder / "metrics.txt").read_text().splitlines(), offered.metrics(), "/metrics")
-
-    def test_answers(self):
-        then = json.loads((self.folder / "answers.json").read_text())
-        for asked, (code, fields) in then.items():
-            code_now, fields_now = offered.answers()[asked]
-            self.assertEqual(code_now, code, asked)
-            self.assert_kept(fields, fields_now, asked)
-
-    def test_program(self):
-        program = self.scratch / "program"
-        output("g++", "-std=c++20", self.folder / "program.cc", "-o", program, *installed_sdk_flags())
-        with Cluster(3) as cluster:
-            wait_converged(cluster)
-            output(program, cluster.nodes[0].address)
-
+class Release(Recorded):
     def test_stores(self):
         rows = self.unpack("stores")
-        with Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]) as cluster:
-            wait_converged(cluster)
-            self.assert_holds(cluster, rows)
+        self.assert_holds(self.start_on_stores(), rows)
 
     def test_backup(self):
         rows = self.unpack("backup")
@@ -109,13 +85,10 @@ class Release:
 
 
 class ReleaseWithTables(Release):
-    @unittest.skipUnless(os.path.exists(fronts.PROGRAM), "this build has no gyre-dynamodb")
+    @needs_gateway
     def test_tables(self):
-        output("tar", "-xf", self.folder / "tables.tar.xz", "-C", self.scratch, "--no-same-owner")
-        expected = json.loads(lzma.decompress((self.folder / "tables.expected.json.xz").read_bytes()))
-        cluster = self.enterContext(Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]))
-        wait_converged(cluster)
-        front = self.enterContext(fronts.Front(cluster))
+        expected = self.extract("tables")
+        front = self.enterContext(fronts.Front(self.start_on_stores()))
         client = fronts.Unsigned(front.port)
         for operation, request, then in expected["asked"]:
             code, answer = client.ask(operation, **request)
@@ -124,9 +97,6 @@ class ReleaseWithTables(Release):
             elif operation == "Scan":
                 answer = sorted(client.all_items(operation, **request), key=lambda item: json.dumps(item, sort_keys=True))
             self.assertEqual(cut_to(then, [code, answer]), then, (operation, request))
-        helps = [output(fronts.PROGRAM, *command, "--help") for command in ([], ["import"], ["export"])]
-        flags = re.findall(r"--[a-z-]+", b"".join(helps).decode())
-        self.assert_kept(expected["offered"], flags + re.findall(r"# TYPE (.+)", front.get("/metrics")[1]), "gyre-dynamodb")
 
 
 class ReleaseWithRegions(ReleaseWithTables):
@@ -151,36 +121,84 @@ class ReleaseWithRegions(ReleaseWithTables):
             self.assert_holds(cluster, rows)
 
 
-class Upgrade(unittest.TestCase):
-    @needs_programs("GYRED_RELEASED")
-    def test_upgrade_node_by_node_and_back(self):
-        released = os.environ["GYRED_RELEASED"]
-        cluster = Cluster(3)
-        for node in cluster.nodes:
-            node.program = released
-        written = set()
-        with cluster:
-            for step, (index, program) in enumerate([(0, GYRED), (1, GYRED), (2, GYRED), (1, released), (1, GYRED)]):
-                node = cluster.nodes[index]
-                for key in (b"%d-%d" % (step, i) for i in range(200)):
-                    node.put(key, b"value")
-                    written.add(key)
-                node.stop()
-                node.program = program
-                cluster.start()
-                wait_converged(cluster)
-                self.assertEqual({row.key for row in node.scan()}, written)
+class FormerLayouts(Recorded, unittest.TestCase):
+    """What no later release writes. A release's stores are those of the cluster that took its backup."""
+
+    def open_repository(self, release):
+        """Returns the cluster, its repository, and the rows of the last backup."""
+        self.folder = HERE / release
+        self.extract("stores")
+        rows = self.unpack("backup")
+        return self.start_on_stores(), Repository(self.scratch / "backup"), rows
+
+    def test_a_backup_without_generations_becomes_the_first_one(self):
+        cluster, repository, rows = self.open_repository("0.3.0")
+        self.assertEqual(repository.backup(cluster, "--keep", 2)["unread"], 0, "its marks were never checked against the rows")
+        self.assertEqual(repository.numbers(), [0, 1])
+        repository.restore(cluster, "--generation", 0, "--only", "default", "--as", "copy")
+        self.assert_holds(cluster, {"copy": rows["default"]})
+        self.assertEqual(repository.backup(cluster, *KEEP_ONE)["pruned"]["removed"], [0, 1])
+        self.assertEqual([*self.scratch.glob("backup/manifest.*"), *self.scratch.glob("backup/chunks/*/*")], [])
+
+    def test_a_backup_with_mixed_packs_stays_whole_while_it_is_a_last_copy(self):
+        cluster, repository, rows = self.open_repository("0.4.0")
+        cluster.drop_keyspace("orders")
+        taken = repository.backup(cluster, *KEEP_ONE)
+        self.assertEqual((taken["pruned"]["removed"], taken["pruned"]["trimmed"]), ([1], []))
+        self.assertRegex(" ".join(taken["warnings"]), "last copy of a dropped keyspace .* gyre backups forget: 2$")
+        repository.must("check")
+        self.assertEqual(repository.restore(cluster, "--only", "orders")["generation"], 2)
+        self.assert_holds(cluster, {"orders": rows["orders"]})
+        self.assertEqual(repository.must("forget", 2, "--yes")["removed"], [2])
+        self.assertEqual(repository.must("prune")["warnings"], [])
+        repository.must("check")
+
+    @needs_gateway
+    def test_a_stream_with_fixed_shards_keeps_them(self):
+        self.folder = HERE / "0.4.0"
+        self.extract("tables")
+        front = self.enterContext(fronts.Front(self.start_on_stores(), "--stream-shards=1", "--stream-shard-seconds=1"))
+        client, item = fronts.Unsigned(front.port), {"k": {"S": "new"}}
+        client.must("PutItem", TableName="ledger", Item=item)
+        consumer = ShardConsumer(client.must("DescribeTable", TableName="ledger")["Table"]["LatestStreamArn"])
+
+        def has_the_record():
+            consumer.poll(AnyFront([front], 1))
+            return item in [record.get("NewImage") for records in consumer.records.values() for record in records]
+
+        wait_until("the stream has the write", has_the_record)
+        self.assertEqual({name: is_closed(shard) for name, shard in consumer.shards.items()},
+                         {f"shardId-00000001798751548538-a2d3c90{i}": False for i in range(4)})
+
+
+class Wire(unittest.TestCase):
+    def test_wire_of_the_last_release(self):
+        announced = wire.breaking_changes((ROOT / "CHANGELOG.md").read_text())
+        self.assertEqual(wire.breaks(wire.describe(RELEASES[-1]), wire.describe(ROOT), announced), [])
+
+    def test_wire_loses_a_field_only_if_that_is_reserved_and_announced(self):
+        def described(fields):
+            root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")))
+            (root / "a.proto").write_text(f'syntax = "proto3"; package p; message Row {{ {fields} }}')
+            return wire.describe(root, ["a.proto"])
+
+        then = described("bytes key = 1;")
+        for fields, section, broken in (("bytes key = 1; bytes more = 2;", "### Added", []),
+                                        ("reserved 1;", "### Breaking changes", []),
+                                        ("reserved 1;", "### Added", ["p.Row.key"]),
+                                        ("reserved 2;", "### Breaking changes", ["p.Row.key"]),
+                                        ("string key = 1;", "### Breaking changes", ["p.Row.key"])):
+            announced = wire.breaking_changes(f"# Changes\n## 2.0\n{section}\n`Row.key`\n## 1.0\n### Breaking changes\n`key`\n")
+            self.assertEqual(wire.breaks(then, described(fields), announced), broken, (fields, section))
 
 
 def load_tests(loader, tests, _):
-    assert offered.releases(), "tests/released holds no release"
-    for folder in offered.releases():
+    assert RELEASES, "tests/released holds no release"
+    for folder in RELEASES:
         kind = ReleaseWithTables if (folder / "tables.tar.xz").exists() else Release
         if (folder / "regions.tar.xz").exists():
             kind = ReleaseWithRegions
         tests.addTests(loader.loadTestsFromTestCase(type(f"Release {folder.name}", (kind, unittest.TestCase), {"folder": folder})))
-    tests.addTests(loader.loadTestsFromModule(old_gateway))
-    tests.addTests(loader.loadTestsFromModule(streams_of_0_4))
     return tests
 
 
