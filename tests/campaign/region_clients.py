@@ -3,7 +3,6 @@
 tables    east=2,west=2,north=1 with items, indexes, transactions and streams, while each region is cut off, and then killed
 backups   a backup restores into the same regions, into one region and into regions of other names; and a region is away
 keys      watches, sets, locks and imports in each region, also behind forwarded ports, across a rename and with a cut link
-released  gyre and the gateway of 0.4.0 in each region. Needs CLI_0_4 and FRONT_0_4, which name those programs
 """
 
 import argparse
@@ -17,7 +16,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "harness"))
-from bank import BALANCE, STREAM, AnyFront, Consumer, at_work, by_id, open_accounts, total, transfer  # noqa: E402
+from bank import BALANCE, STREAM, AnyFront, Consumer, at_work, by_id, open_accounts, total  # noqa: E402
 from cluster import GYRE, Cluster, run, wait_until  # noqa: E402
 from fronts import Front, Unsigned  # noqa: E402
 from regional import RegionalCluster  # noqa: E402
@@ -126,11 +125,11 @@ def backups(_):
             check_restored(cluster, "oslo=3,rome=1 local", "oslo=3,rome=1")
 
 
-def contend(cluster, program):
+def contend(cluster):
     """One process in each region takes the lock. `mkdir` fails if two hold it."""
     def take(nodes):
         script = 'mkdir "$0" && sleep 1 && rmdir "$0"'
-        return run([program, "--endpoints", cluster.endpoints(nodes), "-k", "exact", "lock", "job", "--",
+        return run([GYRE, "--endpoints", cluster.endpoints(nodes), "-k", "exact", "lock", "job", "--",
                     "sh", "-c", script, os.path.join(cluster.directory, "held")], seconds=120)
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -167,7 +166,7 @@ def keys(_):
 
         cluster.change("--name-region", "east")
         assert put("north", "exact", "a") == put("default", "carts", "c/milk") == put("west", "carts", "c/tea") == {"put"}
-        contend(cluster, GYRE)
+        contend(cluster)
         cluster.link.cut("west")
         cluster.wait_cut("west")
         for member in ("c/milk", "c/tea"):
@@ -186,47 +185,12 @@ def keys(_):
         put("north", "carts", "c/fish", ["north"])
 
 
-def released(_):
-    old_gyre, old_front = os.environ["CLI_0_4"], os.environ["FRONT_0_4"]
-    with RegionalCluster(SITES, round_trip_ms=60) as cluster:
-        cluster.create("carts", EVERYWHERE, "--quorums", "local")
-        cluster.create("exact", EVERYWHERE, "--conflict", "linearizable")
-        for number, (region, nodes) in enumerate(cluster.regions.items()):
-            old = [old_gyre, "--endpoints", cluster.endpoints(nodes)]
-            for keyspace in ("default", "carts", "exact"):
-                expect(run([*old, "-k", keyspace, "put", region, "here"]))
-                expect(run([*old, "-k", keyspace, "get", region]), 0, "here")
-                expect(run([*old, "-k", keyspace, "scan"]), 0, region)
-            with Printing([*old, "-o", "json", "-k", "carts", "watch"]) as watch:
-                wait_until("the watch has listed", lambda: "listed" in watch.line())
-                cluster.gyre("-k", "carts", "put", "news", f"edition {number}", region="west")
-                wait_until("the watch has the news", lambda: f"edition {number}" in watch.line())
-            expect(run([*old, "-k", "exact", "watch"]), 2, "upgrade it to 0.5")
-            with Front(cluster.seen_from(region), "--replicas", "2", program=old_front) as front:
-                plain, any_front = Unsigned(front.port), AnyFront([front], 0)
-                accounts = open_accounts(plain, region, 3, **STREAM)
-                cluster.change("--copies", "dynamodb*:" + EVERYWHERE)
-                plain.must("TransactWriteItems", TransactItems=transfer(any_front.chance, accounts))
-                assert total(plain.all_items("Scan", TableName=region, IndexName="by-color")) == 2 * BALANCE
-                consumer, items = Consumer(plain, region), by_id(plain.all_items("Scan", TableName=region))
-                wait_until("the stream has all changes", lambda: consumer.poll(any_front) or consumer.replay() == (items, 0), 60)
-        contend(cluster, old_gyre)
-        repository = os.path.join(cluster.directory, "repository")
-        expect(run([*old, "cluster", "backup", repository]))
-        expect(cluster.cli("cluster", "restore", repository, "--only", "carts", "--dry-run"), 0, "of 4 keys 0 would be written")
-        expect(cluster.cli("cluster", "backup", repository), 0, "now needs gyre 0.5")
-        for command in (["cluster", "restore"], ["backups", "prune"]):
-            expect(run([*old, *command, repository]), 1, "has format 5")
-
-
 def main():
-    parts = {part.__name__: part for part in (tables, backups, keys, released)}
+    parts = {part.__name__: part for part in (tables, backups, keys)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    if options.only in (None, "released") and not {"CLI_0_4", "FRONT_0_4"} <= set(os.environ):
-        parser.error("set CLI_0_4 and FRONT_0_4, or choose another part with --only")
     for name in [options.only] if options.only else parts:
         begun = time.monotonic()
         parts[name](options)

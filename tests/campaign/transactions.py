@@ -1,7 +1,7 @@
 """Transactions and streams of the DynamoDB front on real nodes; tests/campaign/run transactions runs it.
 
 faults       transfers, puts and deletes through three fronts, while fronts and nodes are killed and paused and a node is added.
-             With FRONT_0_3, a front of 0.3.0 makes plain calls meanwhile
+             With FRONT_RELEASED, a front of the last release makes plain calls meanwhile
 contention   16 clients on ten accounts, all of which check one more item
 backups      backups of five nodes under transfers, with and without the hold, each restored whole and as one table.
              Each message of `gyre` is delayed, because on loopback all nodes would take their snapshots at almost the same time
@@ -73,7 +73,7 @@ class Bank:
             if by_id(indexed) != wanted or len(indexed) != len(wanted):
                 yield f"the index of {name} differs from a scan"
         print("transfers:", dict(collections.Counter(answer for answers in self.answers.values() for answer in answers)))
-        print(f"{len(receipts)} receipts, {len(self.sums)} sums; the front of 0.3.0:", dict(collections.Counter(self.old_answers)))
+        print(f"{len(receipts)} receipts, {len(self.sums)} sums; the last release:", dict(collections.Counter(self.old_answers)))
 
 
 def disturb(cluster, fronts, chance, seconds):
@@ -98,7 +98,7 @@ def disturb(cluster, fronts, chance, seconds):
 def faults(options):
     with Cluster(3) as cluster, contextlib.ExitStack() as running:
         fronts, chance = [running.enter_context(Front(cluster)) for _ in range(3)], random.Random(options.seed)
-        old = [running.enter_context(Front(cluster, program=program)) for program in programs_at_hand("FRONT_0_3")]
+        old = [running.enter_context(Front(cluster, program=program)) for program in programs_at_hand("FRONT_RELEASED")]
         bank = Bank(Unsigned(fronts[0].port))
         consumers = [Consumer(Unsigned(fronts[0].port), "savings") for _ in range(2)]
         jobs = [bank.pay] * 6 + [bank.churn] * 3 + [bank.audit] + [each.poll for each in consumers]

@@ -87,7 +87,6 @@ class Front:
 
     def __enter__(self):
         self.start()
-        # Releases before 0.5 call it the front.
         wait_until("the gateway is healthy", lambda: self.check_running() or " is healthy" in self.log_path.read_text())
         return self
 

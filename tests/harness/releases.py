@@ -1,18 +1,13 @@
-"""Skips the tests that lack a program of an earlier release. tests/released/README.md lists the variables."""
+"""Skips the tests that lack a program of the last release. tests/released/README.md lists the variables."""
 
 import os
 import unittest
 
 
 def needs_programs(*variables):
-    """Decorates a test, or a class of tests, that runs the programs which these variables name.
-
-    A clone can build only the last release. So tests/summary accepts a skip that says "an older release",
-    and the reason has those words only if no program of the last release is missing.
-    """
+    """Decorates a test, or a class of tests, that runs the programs which these variables name."""
     missing = [variable for variable in variables if not os.environ.get(variable)]
-    release = "the last release" if any(each.endswith("_RELEASED") for each in missing) else "an older release"
-    return unittest.skipIf(missing, f"needs {release}: set {', '.join(missing)}")
+    return unittest.skipIf(missing, f"needs the last release: set {', '.join(missing)}")
 
 
 def programs_at_hand(*variables):

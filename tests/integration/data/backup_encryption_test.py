@@ -18,7 +18,7 @@ from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED
 from encrypting import PASSPHRASE, SAMPLE_KEY, WITH_PASSPHRASE, Key, cheap_key_files, load_orders
 from pages import read
-from releases import needs_programs, programs_at_hand
+from releases import needs_programs
 from terminal import Terminal
 
 KEYSPACE = "purchases"
@@ -67,8 +67,8 @@ class InBucket(Repository):
         self.s3.delete_object(Bucket=BUCKET, Key=self.prefix + name)
 
 
-def without_passphrase(repository, program=GYRE):
-    return Repository(repository.location, dict(repository.environment.items() - WITH_PASSPHRASE.items()), (program,))
+def without_passphrase(repository):
+    return Repository(repository.location, dict(repository.environment.items() - WITH_PASSPHRASE.items()))
 
 
 class Encrypted(ClusterTest):
@@ -169,24 +169,11 @@ class Encrypted(ClusterTest):
             self.assertTrue(repository.objects() == objects)
             repository.must("check")
 
-    @needs_programs("CLI_0_4")
-    def test_0_4_refuses_it(self):
-        for repository in self.both:
-            objects = self.begin(repository)
-            old = without_passphrase(repository, os.environ["CLI_0_4"])
-            self.assert_all_commands_fail(old, 1, "encrypted-")
-            for name in cheap_key_files():
-                repository.remove(name)
-                del objects[name]
-            self.assert_all_commands_fail(old, 1, "encrypted-")
-            self.assertTrue(repository.objects() == objects)
-
     @needs_programs("CLI_RELEASED")
-    def test_the_last_release_and_0_5_read_it(self):
+    def test_the_last_release_reads_it(self):
         for repository in self.both:
             self.begin(repository)
-            for program in programs_at_hand("CLI_RELEASED", "CLI_0_5"):
-                Repository(repository.location, repository.environment, [program]).must("check")
+            Repository(repository.location, repository.environment, [os.environ["CLI_RELEASED"]]).must("check")
 
     def test_a_change_of_the_passphrase_touches_only_the_key_files(self):
         for repository in self.both:

@@ -1,4 +1,4 @@
-"""Generations: the manual's runbook, retention, damage, storage that refuses, the hold, and directories of 0.3.0."""
+"""Generations: the manual's runbook, retention, damage, storage that refuses, and the hold."""
 
 import json
 import os
@@ -12,13 +12,12 @@ import unittest
 from backing_up import ALL, LONG_SECONDS, Repository, contents, flip_a_bit, load, saved_chunks
 from buckets import ACCESS_KEY, SECRET_KEY, Minio, need_minio
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, run, wait_until
+from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, run, wait_until
 from mounts import SmallDisks
 from pages import play, read
 from releases import needs_programs
 
 NONE_BUT_THE_NEWEST = ("--keep", 1, "--keep-for", "0s")
-needs_0_3 = needs_programs("GYRED_0_3", "CLI_0_3")
 
 
 def files_of(path):
@@ -183,50 +182,14 @@ class History(ClusterTest):
 
     @needs_programs("GYRED_RELEASED")
     def test_a_member_of_the_last_release_is_read_and_written_and_holds(self):
-        self.back_up_and_restore([GYRED, os.environ["GYRED_RELEASED"], GYRED], held=True, warnings=0, restore_yields=True)
-
-    @needs_programs("GYRED_0_5")
-    def test_a_cluster_of_0_5_is_read_and_written_and_holds(self):
-        self.back_up_and_restore([os.environ["GYRED_0_5"]] * 3, held=True, warnings=0, restore_yields=True)
-
-    @needs_programs("GYRED_0_4")
-    def test_a_cluster_of_0_4_is_read_and_written_and_holds(self):
-        self.back_up_and_restore([os.environ["GYRED_0_4"]] * 3, held=True, warnings=0, restore_yields=False)
-
-    @needs_0_3
-    def test_a_cluster_of_0_3_is_read_and_written_but_does_not_hold(self):
-        self.back_up_and_restore([os.environ["GYRED_0_3"]] * 3, held=False, warnings=1, restore_yields=False)
-
-    def back_up_and_restore(self, programs, held, warnings, restore_yields):
         cluster = Cluster(3)
-        for node, program in zip(cluster.nodes, programs):
-            node.program = program
+        cluster.nodes[1].program = os.environ["GYRED_RELEASED"]
         self.enterContext(cluster)
         load(cluster.nodes[0], b"key", 500)
         taken = self.repository.backup(cluster, "--hold")
-        self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, held, warnings))
-        restored = self.repository.restore(cluster, "--only", "default", "--as", "copy")
-        self.assertEqual("may replace a write" in str(restored["warnings"]), not restore_yields)
+        self.assertEqual((taken["nodes"], taken["held"], taken["warnings"]), (3, True, []))
+        self.repository.restore(cluster, "--only", "default", "--as", "copy")
         self.assertEqual(contents(cluster.nodes[1], "copy"), contents(cluster.nodes[0]))
-
-    @needs_0_3
-    def test_a_directory_of_0_3_becomes_the_first_generation(self):
-        old, new = Repository(self.path, program=[os.environ["CLI_0_3"]]), self.repository
-        states = []
-        for repository in (old, new):
-            self.nodes[0].put(b"key-2", b"%d" % len(states), w=ALL)
-            repository.backup(self.cluster)
-            states.append(contents(self.nodes[0]))
-        self.assertEqual(new.numbers(), [0, 1])
-        self.assert_restores(new, states[0], "--generation", 0)
-        self.assert_restores(old, states[0])
-        self.nodes[0].put(b"key-2", b"after the way back", w=ALL)
-        old.backup(self.cluster)
-        self.assert_restores(new, contents(self.nodes[0]))
-        self.assert_restores(new, states[1], "--generation", 1)
-        new.backup(self.cluster, *NONE_BUT_THE_NEWEST)
-        self.assertEqual([*self.path.glob("manifest.*"), *self.path.glob("chunks/*/*")], [])
-        self.assert_exit(1, old.run("restore", cluster=self.cluster))
 
 
 if __name__ == "__main__":

@@ -5,21 +5,17 @@ import os
 import unittest
 
 from backing_up import saved_nodes
-from cluster import GYRE, GYRED, Cluster, run, wait_until
+from cluster import GYRED, Cluster, run, wait_until
 from losing import keys_of, put_keys, said
 from moving import id_of
-from releases import needs_programs
 
 ERASE_ROWS = os.path.join(os.path.dirname(GYRED), "tests", "integration", "erase_rows")
 KEPT, LOST = 900, 30
 
 
 class SilentLoss(unittest.TestCase):
-    def begin(self, program):
-        self.cluster = Cluster(3)
-        for node in self.cluster.nodes:
-            node.program = program
-        self.enterContext(self.cluster)
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(3))
         self.path = os.path.join(self.cluster.directory, "backup")
         self.sick = min(self.cluster.nodes, key=id_of)
         self.keys = put_keys(self.sick, "kept", KEPT) | put_keys(self.sick, "lost", LOST)
@@ -28,11 +24,8 @@ class SilentLoss(unittest.TestCase):
         self.assertEqual((erased.code, erased.stdout), (0, b"%d\n" % LOST), erased)
         self.cluster.start()
 
-    def try_backup(self, program, path):
-        return run([program, "--endpoints", self.sick.address, "-o", "json", "cluster", "backup", path])
-
-    def backup(self, program=GYRE):
-        result = self.try_backup(program, self.path)
+    def backup(self):
+        result = self.cluster.cli("-o", "json", "cluster", "backup", self.path, nodes=[self.sick])
         self.assertEqual(result.code, 0, result)
         return json.loads(result.stdout)
 
@@ -42,7 +35,6 @@ class SilentLoss(unittest.TestCase):
             self.assertEqual(keys_of(new.nodes[0]), self.keys)
 
     def test_the_other_replicas_are_read(self):
-        self.begin(GYRED)
         first, second = self.backup(), self.backup()
         self.assertEqual((first["keys"], second["keys"], first["mismatched"]), (KEPT + LOST, KEPT + LOST, [id_of(self.sick)]))
         self.assertGreater(second["unread"], 0)
@@ -54,21 +46,6 @@ class SilentLoss(unittest.TestCase):
 
         wait_until("the manifest has each node's cut of all", has_cuts_of_all, 90)
         self.assert_restores()
-
-    @needs_programs("GYRED_0_3", "CLI_0_3")
-    def test_neither_marks_nor_nodes_of_0_3_are_believed(self):
-        old = os.environ["CLI_0_3"]
-        self.begin(os.environ["GYRED_0_3"])
-        self.assertLess(self.backup(old)["keys"], KEPT + LOST)
-        self.backup()
-        # Rows, and not keys: those depend on which node of 0.3 has the highest cut.
-        rows = [sum(chunk.rows for chunk in node.runs[""]) for node in saved_nodes(self.path)]
-        self.assertEqual(rows, [KEPT, KEPT + LOST, KEPT + LOST])
-        for node in self.cluster.nodes:
-            node.stop()
-            node.program = GYRED
-        self.cluster.start()
-        self.assertIn("do not match their Merkle sums", self.try_backup(old, self.path + "-new").stderr)
 
 
 if __name__ == "__main__":

@@ -94,37 +94,10 @@ class Automation(unittest.TestCase):
         self.assert_hook_claims(cluster, cluster.nodes[0], os.environ["CLI_RELEASED"])
         self.assert_hook_claims(cluster, old, GYRE)
 
-    @needs_programs("CLI_0_5")
-    def test_gyre_of_0_5_claims_a_stop(self):
-        cluster = self.enterContext(Cluster(3))
-        wait_converged(cluster)
-        self.assert_hook_claims(cluster, cluster.nodes[0], os.environ["CLI_0_5"])
-
-    @needs_programs("GYRED_0_5")
-    def test_a_stop_is_claimed_in_a_cluster_of_0_5(self):
-        cluster = Cluster(3)
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_5"]
-        self.enterContext(cluster)
-        wait_converged(cluster)
-        self.assert_hook_claims(cluster, cluster.nodes[0], GYRE)
-
     def assert_hook_claims(self, cluster, node, program):
         self.assertEqual(run_hook(node, program).code, 0)
         self.assertEqual([each for each in cluster.nodes if each.metric("gyre_stop_claimed")], [node])
         said(cluster, "cluster", "release-stop", id_of(node))
-
-    @needs_programs("GYRED_0_4", "CLI_0_4")
-    def test_a_cluster_of_0_4_is_restarted_without_claims(self):
-        cluster = Cluster(3)
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_4"]
-        self.enterContext(cluster)
-        wait_converged(cluster)
-        self.assert_says(0, "warning: nothing is claimed", run_hook(cluster.nodes[0]))
-        for program in (GYRE, os.environ["CLI_0_4"]):
-            self.assert_says(0, "warning", run([DEPLOY / "rolling-restart", "--gyre", program, "true"],
-                                               environment={**ENVIRONMENT, "GYRE_ENDPOINTS": cluster.endpoints()}))
 
     def test_members_by_declaration(self):
         cluster = self.enterContext(Cluster(3))

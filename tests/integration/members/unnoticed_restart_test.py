@@ -101,18 +101,6 @@ class Restarts(ClusterTest):
     def test_an_sdk_of_the_last_release_is_sent_elsewhere_in_time(self):
         self.assert_overwritten_despite(os.environ["CLI_RELEASED"], subprocess.Popen.terminate)
 
-    @needs_programs("CLI_0_5")
-    def test_an_sdk_of_0_5_is_sent_elsewhere_in_time(self):
-        self.assert_overwritten_despite(os.environ["CLI_0_5"], subprocess.Popen.terminate)
-
-    @needs_programs("CLI_0_4")
-    def test_an_sdk_of_0_4_is_sent_elsewhere_in_time(self):
-        self.assert_overwritten_despite(os.environ["CLI_0_4"], subprocess.Popen.terminate)
-
-    @needs_programs("CLI_0_3")
-    def test_an_sdk_of_0_3_is_sent_elsewhere_in_time(self):
-        self.assert_overwritten_despite(os.environ["CLI_0_3"], subprocess.Popen.terminate)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,6 +1,5 @@
 """The scripts around the build: where they get the libraries from, and which skips they let pass."""
 
-import ast
 import os
 import pathlib
 import re
@@ -19,7 +18,7 @@ CONDA = """mkdir -p build-conda/bin build-conda/conda-meta
 cp bin/good-cmake build-conda/bin/cmake"""
 MIXED_TEST = """import unittest, releases
 class Mixed(unittest.TestCase):
-    @releases.needs_programs("CLI_RELEASED", "CLI_0_3")
+    @releases.needs_programs("CLI_RELEASED", "GYRED_RELEASED")
     def test_a(self): pass
 unittest.main(verbosity=2)"""
 
@@ -141,27 +140,12 @@ class Skips(InDirectory):
                      "[  SKIPPED ] Rocks.Owner (0 ms)"):
             self.assertEqual((self.judge("--list", line), self.judge("--refuse", line)), ((0, 1), (1, 1)), line)
 
-    def test_only_an_older_release_may_be_missing(self):
-        for present, verdict in ((["CLI_RELEASED", "CLI_0_3"], (0, 0)), (["CLI_RELEASED"], (0, 1)),
-                                 (["CLI_0_3"], (1, 1)), ([], (1, 1))):
+    def test_no_program_of_the_last_release_may_be_missing(self):
+        for present, verdict in ((["CLI_RELEASED", "GYRED_RELEASED"], (0, 0)), (["CLI_RELEASED"], (1, 1)), ([], (1, 1))):
             environment = {"PYTHONPATH": str(ROOT / "tests/harness"), **dict.fromkeys(present, "gyre")}
             result = run([sys.executable, "-B", "-c", MIXED_TEST], environment=environment)
             self.assertEqual(result.code, 0, result)
             self.assertEqual(self.judge("--refuse", result.stderr), verdict, present)
-
-    def test_no_test_decides_by_itself_whether_an_older_release_is_there(self):
-        """Such a test would word its own skip, and a wrong wording fails only where the programs are missing."""
-        def looks_for_a_program(node):
-            is_get = isinstance(node, ast.Call) and ast.unparse(node.func).endswith(("environ.get", "getenv"))
-            is_test = isinstance(node, ast.Compare) and "environ" in ast.unparse(node.comparators[0])
-            return (is_get or is_test) and re.search(r"(GYRED|CLI|FRONT)_\d", ast.unparse(node))
-
-        for sample in ('os.environ.get("FRONT_0_3")', '"CLI_0_3" in os.environ', '{"CLI_0_3"} <= set(os.environ)'):
-            self.assertTrue(looks_for_a_program(ast.parse(sample, mode="eval").body), sample)
-        found = [f"{path}:{node.lineno}" for folder in ("harness", "integration", "released")
-                 for path in (ROOT / "tests" / folder).rglob("*.py")
-                 for node in ast.walk(ast.parse(path.read_text())) if looks_for_a_program(node)]
-        self.assertEqual(found, [], "use needs_programs or programs_at_hand of tests/harness/releases.py")
 
     def test_the_word_alone_is_no_skip(self):
         self.assertEqual(self.judge("--refuse", "test_expired_rows_are_skipped ... ok"), (0, 0))

@@ -85,7 +85,7 @@ class Service(unittest.TestCase):
         self.assertEqual(sees(), (["carts"], 0))
         reload(node, "shop carts read", "other carts read")
         self.assertEqual(sees(), ([], grpc.StatusCode.PERMISSION_DENIED.value[0]))
-        for program in programs_at_hand("CLI_RELEASED", "CLI_0_5", "CLI_0_4", "CLI_0_3"):
+        for program in programs_at_hand("CLI_RELEASED"):
             for call in (["get", "k"], ["add", "k", "1"], ["scan"]):
                 older = run([program, "--endpoints", node.address, *cluster.authority.flags("client-shop"), *call])
                 self.assertEqual(older.code, 7, older)

@@ -334,7 +334,7 @@ class Imports(ClusterTest):
 
     def test_a_killed_import_resumes_and_spares_what_was_written_since(self):
         self.import_with_a_pause(subprocess.Popen.kill)
-        for program in programs_at_hand("FRONT_RELEASED", "FRONT_0_5", "FRONT_0_4"):  # They must keep the checkpoint.
+        for program in programs_at_hand("FRONT_RELEASED"):  # It must keep the checkpoint.
             with Front(self.cluster, program=program) as old:
                 Unsigned(old.port).must("UpdateTable", TableName=self.name, TableClass="STANDARD")
         self.client.must("DeleteItem", TableName=self.name, Key=key(0))

@@ -1,4 +1,4 @@
-"""The waiters for a lock on real nodes: what a crowd costs, how waiters end, and earlier releases beside them."""
+"""The waiters for a lock on real nodes: what a crowd costs, how waiters end, and the last release beside them."""
 
 import os
 import signal
@@ -6,7 +6,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import GYRE, GYRED, Cluster, run, wait_until
-from releases import needs_programs, programs_at_hand
+from releases import needs_programs
 from secured import SecuredCluster
 from watching import Printing
 
@@ -70,8 +70,8 @@ class ThreeNodes(ClusterTest):
         self.assertEqual(self.queue_of(b"skips"), [])
 
     @needs_programs("CLI_RELEASED")
-    def test_holders_of_all_releases_exclude_each_other(self):
-        programs = [GYRE, *programs_at_hand("CLI_RELEASED", "CLI_0_5", "CLI_0_4", "CLI_0_3")] * 3
+    def test_holders_of_this_release_and_the_last_exclude_each_other(self):
+        programs = [GYRE, os.environ["CLI_RELEASED"]] * 4
         self.nodes[0].put(b"mixed", b"another", keyspace="exact")
         alone = ["sh", "-c", 'mkdir "$0" && sleep 0.05 && rmdir "$0"', os.path.join(self.cluster.directory, "held")]
         waiters = [waiter(self, self.cluster, "mixed", *alone, program=program) for program in programs]

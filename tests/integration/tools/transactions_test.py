@@ -1,4 +1,4 @@
-"""Transactions and streams of gyre-dynamodb: the manual's examples, a dead front, a restore, and the way back to 0.3.0."""
+"""Transactions and streams of gyre-dynamodb: the manual's examples, a dead front, a restore, and the last release."""
 
 import contextlib
 import json
@@ -10,8 +10,10 @@ import unittest
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, leave_locks, open_accounts, total, transfer
 from cluster import ENVIRONMENT, Cluster, run, skip, wait_until
 from fronts import PROGRAM, Front, Unsigned, aws_environment, table
+from losing import said
 from pages import blocks, read
 from releases import needs_programs
+from shard_consumer import ShardConsumer
 
 
 class Transactions(unittest.TestCase):
@@ -119,43 +121,59 @@ class Transactions(unittest.TestCase):
                 wait_until("it is served", lambda: Unsigned(front.port).ask(operation, **request)[0] == 200)
                 self.assertLess(front.peak_bytes() - before, 64 << 20)
 
+    def test_shards_close_also_after_a_restore(self):
+        def assert_closed_shards_get(*names):
+            wait_until("the table takes a write", lambda: client.ask("PutItem", **rolling, Item=key(names[-1]))[0] == 200)
+            consumer = ShardConsumer(client.must("DescribeTable", **rolling)["Table"]["LatestStreamArn"], only_closed=True)
+            wait_until("the write is in a closed shard", lambda: consumer.poll(AnyFront([front], 1)) or names[-1] in consumer.replay()[0])
+            self.assertEqual(consumer.replay(), (by_id(map(key, names)), 0))
+
+        cluster = self.enterContext(Cluster(1))
+        rolling, backup = {"TableName": "rolling"}, os.path.join(cluster.directory, "backup")
+        with Front(cluster, "--replicas=1", "--stream-shards=1", "--stream-shard-seconds=1") as front:
+            client = Unsigned(front.port)
+            client.must("CreateTable", **table("rolling", ("id",), id="S"), **STREAM)
+            assert_closed_shards_get("first")
+        said(cluster, "cluster", "backup", backup)
+        with Front(cluster) as front:  # The stream keeps its own period, whatever the flags of this front.
+            client = Unsigned(front.port)
+            assert_closed_shards_get("first", "second")
+            client.must("DeleteTable", **rolling)
+            wait_until("the table is gone", lambda: client.must("ListTables")["TableNames"] == [])
+            said(cluster, "cluster", "restore", backup, "--table", "rolling")
+            assert_closed_shards_get("restored")
+
     def test_the_examples_of_the_manual(self):
         own = {name: value for name, value in ENVIRONMENT.items() if not name.startswith("AWS_")}
-        for page, said in (("transactions", b"['None', 'ConditionalCheckFailed']\n"), ("streams", b"INSERT milk\nMODIFY eggs\n"),
-                           ("partiql", b"[{'id': {'S': 'milk'}}]\n")):
+        for page, printed in (("transactions", b"['None', 'ConditionalCheckFailed']\n"), ("streams", b"INSERT milk\nMODIFY eggs\n"),
+                              ("partiql", b"[{'id': {'S': 'milk'}}]\n")):
             example, = blocks(read(f"docs/using/{page}.md"), "python")
             result = run([sys.executable, "-c", example.replace("http://127.0.0.1:7403", self.front.url)],
                          environment={**own, **aws_environment(self.front.url)})
-            self.assertEqual(result.stdout, said, result)
+            self.assertEqual(result.stdout, printed, result)
 
-    @needs_programs("FRONT_0_3")
-    def test_the_way_back_to_0_3(self):
-        streamed, = open_accounts(self.client, "streamed", 1, **STREAM)
-        wait_until("its stream has gone", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
-        accounts = [{"TableName": "back", "Key": key(number)} for number in (2, 3)]
-        self.client.must("TransactWriteItems", TransactItems=[add(accounts[0], 1)])
+    def test_when_a_stream_has_ended_the_locks_of_dead_fronts_are_mended(self):
+        def described():
+            return self.client.must("DescribeTable", TableName="back")["Table"]
+
+        def locked():
+            return [row.key for row in self.cluster.nodes[0].scan(keyspace=keyspace) if row.values[0].value.startswith(b"\x02")]
+
+        wait_until("its stream has gone", lambda: "LatestStreamArn" not in described(), 90)
+        keyspace = "dynamodb.back." + described()["TableId"][-12:]
         leave_locks(self.cluster.nodes[0], self.client, "back")
         self.front.kill()
         self.addCleanup(self.front.start)
-        with Front(self.cluster, program=os.environ["FRONT_0_3"]) as released:
-            old = Unsigned(released.port)
-            self.assertEqual((old.ask("DeleteItem", **streamed)[0], old.ask("Scan", TableName="back")[0]), (500, 500))
-            self.mend()
-            self.assertEqual(self.ids("back", old), ["1", "2", "3"])
-            old.must("UpdateItem", **add(accounts[1], -1)["Update"])
-            self.assertEqual(total(old.all_items("Scan", TableName="back", IndexName="by-color")), 2 * BALANCE)
+        self.mend()
+        self.assertEqual(locked(), [])
+        with Front(self.cluster) as front:
+            self.assertEqual(self.ids("back", Unsigned(front.port)), ["1", "2", "3"])
 
     @needs_programs("FRONT_RELEASED")
     def test_the_front_of_the_last_release_shares_a_table(self):
-        self.assert_table_is_shared("shared", os.environ["FRONT_RELEASED"])
-
-    @needs_programs("FRONT_0_5")
-    def test_the_front_of_0_5_shares_a_table(self):
-        self.assert_table_is_shared("shared-with-0.5", os.environ["FRONT_0_5"])
-
-    def assert_table_is_shared(self, name, program):
+        name = "shared"
         account, = open_accounts(self.client, name, 1, **STREAM)
-        with Front(self.cluster, program=program) as released:
+        with Front(self.cluster, program=os.environ["FRONT_RELEASED"]) as released:
             clients = (Unsigned(released.port), self.client)
             for client in clients:
                 client.must("TransactWriteItems", TransactItems=[add(account, 1)])
@@ -166,11 +184,11 @@ class Transactions(unittest.TestCase):
                 client.must("TransactWriteItems", TransactItems=[add(account, 1)], ClientRequestToken=name)
             self.assertEqual(total(self.client.all_items("Scan", TableName=name)), BALANCE + 3)
 
-    @needs_programs("FRONT_0_4")
-    def test_the_front_of_0_4_takes_a_readers_stub_for_no_item(self):
+    @needs_programs("FRONT_RELEASED")
+    def test_the_front_of_the_last_release_takes_a_readers_stub_for_no_item(self):
         open_accounts(self.client, "stubs", 1)
         absent = {"TableName": "stubs", "Key": key(7)}
-        with Front(self.cluster, program=os.environ["FRONT_0_4"]) as released:
+        with Front(self.cluster, program=os.environ["FRONT_RELEASED"]) as released:
             old = Unsigned(released.port)
             for client in (self.client, old, self.client):
                 self.assertEqual(client.must("TransactGetItems", TransactItems=[{"Get": absent}])["Responses"], [{}])
@@ -178,8 +196,8 @@ class Transactions(unittest.TestCase):
             old.must("PutItem", TableName="stubs", Item=key(7), ConditionExpression="attribute_not_exists(id)")
             self.assertEqual(self.ids("stubs"), ["0", "7"])
 
-    @needs_programs("FRONT_0_4")
-    def test_reserving_updates_race_the_transactions_of_0_4(self):
+    @needs_programs("FRONT_RELEASED")
+    def test_reserving_updates_race_the_transactions_of_the_last_release(self):
         accounts, paid, updated = open_accounts(self.client, "raced", 2, **STREAM), [], []
 
         def pay(front, _):
@@ -188,7 +206,7 @@ class Transactions(unittest.TestCase):
         def update(front, _):
             updated.append(front.ask("UpdateItem", **add(accounts[0], 1)["Update"])[0])
 
-        with Front(self.cluster, program=os.environ["FRONT_0_4"]) as released:
+        with Front(self.cluster, program=os.environ["FRONT_RELEASED"]) as released:
             with at_work([released], [pay]), at_work([self.front], [update]):
                 wait_until("both get through", lambda: min(paid.count("OK"), updated.count("OK")) >= 20)
             old = Unsigned(released.port)

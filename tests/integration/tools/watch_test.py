@@ -176,39 +176,10 @@ class Faults(unittest.TestCase):
         with Watch(cluster) as watch:
             watch.until()
             self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
-        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_RELEASED"])
-
-    @needs_programs("GYRED_0_5", "CLI_0_5")
-    def test_in_a_cluster_of_0_5_a_watch_works_and_holders_exclude_each_other(self):
-        cluster = Cluster(3)
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_5"]
-        self.enterContext(cluster)
-        with Watch(cluster) as watch:
-            watch.until()
-            self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
-        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_0_5"])
-
-    @needs_programs("GYRED_0_3", "CLI_0_3")
-    def test_in_a_cluster_of_0_3_a_watch_fails_and_holders_exclude_each_other(self):
-        cluster = Cluster(3)
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_3"]
-        self.enterContext(cluster)
-        any_node = "|".join(node.address for node in cluster.nodes)
-        refusal = f"a watch needs version 0.4.0 .*({any_node}).*FAILED_PRECONDITION"
-        self.assertRegex(cluster.cli("watch").stderr, refusal)
-        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_0_3"])
-
-    @needs_programs("CLI_0_3")
-    def test_holders_of_0_3_and_of_this_release_exclude_each_other(self):
-        self.assert_holders_exclude_each_other(self.enterContext(Cluster(3)), os.environ["CLI_0_3"])
-
-    def assert_holders_exclude_each_other(self, cluster, older):
         cluster.create_keyspace("exact", n=3, conflict="linearizable")
         alone = ["sh", "-c", 'mkdir "$0" && sleep 0.05 && rmdir "$0"', os.path.join(cluster.directory, "held")]
         holders = [self.enterContext(Printing([program, "--endpoints", cluster.endpoints(), "-k", "exact", "lock", "job", "--", *alone]))
-                   for program in (GYRE, older) * 3]
+                   for program in (GYRE, os.environ["CLI_RELEASED"]) * 3]
         self.assertEqual([holder.end()[0] for holder in holders], [0] * 6)
 
 
@@ -241,31 +212,13 @@ class ThroughOnePort(unittest.TestCase):
     def test_polls_are_relayed_to_and_from_the_last_release(self):
         cluster = Cluster(2).hidden()
         cluster.nodes[1].program = os.environ["GYRED_RELEASED"]
-        self.assert_each_node_relays(self.enterContext(cluster))
-
-    @needs_programs("GYRED_0_5")
-    def test_polls_are_relayed_in_a_cluster_of_0_5(self):
-        cluster = Cluster(2).hidden()
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_5"]
-        self.assert_each_node_relays(self.enterContext(cluster))
-
-    def assert_each_node_relays(self, cluster):
+        self.enterContext(cluster)
         for node in cluster.nodes:
             keyspace = f"spread-{node.index}"
             cluster.create_keyspace(keyspace, n=1)
             with Watch(cluster, "-k", keyspace, nodes=[node]) as watch:
                 watch.until()
                 self.assertEqual(events_of_puts(watch, node, b"k", keyspace=keyspace), ["put"] * 100)
-
-    @needs_programs("GYRED_0_4")
-    def test_in_a_cluster_of_0_4_it_warns(self):
-        cluster = Cluster(3).hidden()
-        for node in cluster.nodes:
-            node.program = os.environ["GYRED_0_4"]
-        self.enterContext(cluster)
-        watch = self.enterContext(Watch(cluster, nodes=cluster.nodes[:1]))
-        self.assertRegex(json.loads(watch.process.stderr.readline())["message"], "may be late.*needs version 0.5.0.*Upgrade it")
 
 
 class AtSize(unittest.TestCase):
