@@ -127,7 +127,6 @@ endif()
 
 if(GYRE_BUILD_DYNAMODB)
   gyre_gateway_package(dynamodb "The DynamoDB gateway.\nApplications that were written for DynamoDB keep their tables in a Gyre\ncluster through this program.")
-  install(FILES ${gyre_files}/systemd/00-streams.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT dynamodb)
   install(FILES ${gyre_files}/prometheus/dynamodb-alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/prometheus COMPONENT dynamodb)
   install(FILES ${gyre_files}/grafana/gyre-dynamodb.json DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/grafana COMPONENT dynamodb)
 endif()

@@ -3,7 +3,7 @@
 image:
   # Build it with deploy/docker/Dockerfile, and push it to your registry.
   repository: gyre
-  # Empty means the chart's version. The chart needs 0.5 or later.
+  # Empty means the chart's version. The chart needs 0.7 or later.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -71,7 +71,7 @@ dynamodb:
   accessKeysSecret: ""
   # A Secret with tls.crt and tls.key for HTTPS. If empty, the cluster's authority issues a certificate.
   httpsSecret: ""
-  # The shards of new streams close after this time, as at DynamoDB. 0: never, as in 0.4.
+  # The shards of new streams close after this time, as at DynamoDB. 0: never.
   streamShardSeconds: 14400
   # More flags for gyre-dynamodb.
   flags: []

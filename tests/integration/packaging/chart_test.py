@@ -77,6 +77,10 @@ class Rendering(unittest.TestCase):
             copy, original = f"deploy/helm/gyre/alerts/{copy}.yaml", f"deploy/prometheus/{original}.yaml"
             self.assertEqual(read(copy), read(original), f"run: cp {original} {copy}")
 
+    def test_the_gateway_is_told_that_shards_never_close(self):
+        objects = render(dynamodb={**EVERYTHING["dynamodb"], "streamShardSeconds": 0})
+        self.assertIn("--stream-shard-seconds=0", json.dumps(objects["Deployment/gyre-dynamodb"]))
+
     def chart_that_finds(self, stateful_set, has_secret=True):
         """Without a cluster, lookup finds nothing. This copy finds a release of four nodes, with that spec of its StatefulSet."""
         chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "gyre")

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import tomllib
 import unittest
 
 from cases import ClusterTest
@@ -58,7 +59,7 @@ class Units(unittest.TestCase):
 
     def test_a_node_that_has_left_is_not_restarted(self):
         unit = text_of("systemd", "gyred.service")
-        code, = re.findall(r"^Environment=GYRE_NODE_FINAL_EXIT_CODE=(\d+)$", unit, re.MULTILINE)
+        code = str(tomllib.loads(output(GYRED, "--print-config", environment=ENVIRONMENT))["node"]["final_exit_code"])
         self.assertEqual(re.findall(r"^RestartPreventExitStatus=(.*)", unit, re.MULTILINE), [f"2 {code}"])
         self.assertNotIn(code, ("1", "2"))
 

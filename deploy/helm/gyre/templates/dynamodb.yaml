@@ -49,9 +49,7 @@ spec:
             {{- if $gateway.accessKeysSecret }}
             - --access-keys=/run/keys/access-keys
             {{- end }}
-            {{- with int $gateway.streamShardSeconds }}
-            - --stream-shard-seconds={{ . }}
-            {{- end }}
+            - --stream-shard-seconds={{ int $gateway.streamShardSeconds }}
             {{- range $gateway.flags }}
             - {{ quote . }}
             {{- end }}
