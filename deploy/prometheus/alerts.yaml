@@ -88,9 +88,7 @@ groups:
           summary: "two replicas of some keys run on one machine, whose loss can lose acknowledged writes"
           action: "gyre cluster status names the zones that separate them."
       - alert: GyreVersionsDiffer
-        # Nodes before 0.3.0 have no gyre_build_info, and count as one more version.
-        expr: >-
-          count by (job) (count by (job, version) (gyre_build_info or on (job, instance) gyre_layout_epoch)) > 1
+        expr: count by (job) (count by (job, version) (gyre_build_info)) > 1
         for: 1d
         labels: {severity: warning}
         annotations:

@@ -176,12 +176,10 @@ tests:
               action: "gyre cluster status names the plan that replaces them."
   - interval: 5m
     input_series:
-      - {series: 'gyre_build_info{job="upgraded", instance="a", version="0.3.0"}', values: "1x300"}
-      - {series: 'gyre_build_info{job="upgraded", instance="b", version="0.3.0"}', values: "1x300"}
-      - {series: 'gyre_layout_epoch{job="upgraded", instance="a"}', values: "1x300"}
-      - {series: 'gyre_build_info{job="gyre", instance="a", version="0.3.0"}', values: "1x300"}
-      - {series: 'gyre_build_info{job="gyre", instance="b", version="0.3.1"}', values: "1x300"}
-      - {series: 'gyre_layout_epoch{job="gyre", instance="c"}', values: "1x300"}  # runs 0.2.0
+      - {series: 'gyre_build_info{job="upgraded", instance="a", version="0.8.0"}', values: "1x300"}
+      - {series: 'gyre_build_info{job="upgraded", instance="b", version="0.8.0"}', values: "1x300"}
+      - {series: 'gyre_build_info{job="gyre", instance="a", version="0.7.0"}', values: "1x300"}
+      - {series: 'gyre_build_info{job="gyre", instance="b", version="0.8.0"}', values: "1x300"}
     alert_rule_test:
       - {eval_time: 23h, alertname: GyreVersionsDiffer, exp_alerts: []}
       - eval_time: 24h30m
@@ -189,7 +187,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
-              summary: "the nodes have run 3 different versions for a day"
+              summary: "the nodes have run 2 different versions for a day"
               action: "gyre cluster status shows each node's version. Finish the upgrade: some commands are refused until all run the new one."
   - interval: 5m
     input_series:
