@@ -44,21 +44,8 @@ add_executable(ceiling programs/ceiling.cc)
 bench_proto(ceiling ceiling)
 target_link_libraries(ceiling PRIVATE gyre_storage)
 
-add_executable(lanes programs/lanes.cc)
-target_link_libraries(lanes PRIVATE gyre_lane ${GYRE_ALLOCATOR})
-
 add_executable(placement programs/placement.cc)
 target_link_libraries(placement PRIVATE gyre_core)
-
-# What the parts of a request cost by themselves. Its library is installed by tests/bench/micro alone.
-find_package(benchmark QUIET)
-if(benchmark_FOUND)
-  add_executable(micro programs/micro.cc)
-  target_link_libraries(micro PRIVATE gyre_core gyre_storage benchmark::benchmark ${GYRE_ALLOCATOR})
-endif()
-
-add_executable(bench_many_keys programs/many_keys.cc)
-target_link_libraries(bench_many_keys PRIVATE gyre_client)
 
 add_executable(blocking_load programs/blocking_load.cc)
 target_link_libraries(blocking_load PRIVATE gyre_client)
@@ -76,4 +63,4 @@ add_executable(scale_sim programs/scale_sim.cc)
 target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
 gyre_build_fast(scale_sim)
 
-gyre_use_rpc_pch(etcd_proto availability_etcd unary_load ceiling lanes placement bench_many_keys blocking_load)
+gyre_use_rpc_pch(etcd_proto availability_etcd unary_load ceiling placement blocking_load)

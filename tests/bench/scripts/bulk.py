@@ -79,7 +79,7 @@ def is_full(node):
 
 
 def begin_add(cluster, program=GYRED):
-    spare = add_node(cluster, settings_of(program), program=program)
+    spare = add_node(cluster, settings_of(), program=program)
     made, path = plan(cluster, "--add", id_of(spare))
     gyre(cluster, "cluster", "apply", path)
     return spare, sum(move["keys"] for move in made["moves"])
@@ -155,7 +155,7 @@ def backup(options):
         shutil.rmtree(where, ignore_errors=True)
         with loaded.cluster([program] * 3) as cluster:
             taking[program] = timed(lambda: gyre(cluster, "cluster", "backup", where, program=command))
-        target = Cluster(3, settings_of(program))
+        target = Cluster(3, settings_of())
         for node in target.nodes:
             node.program = program
         with target:

@@ -20,9 +20,9 @@ def gyre(cluster, *words, nodes=None, program=GYRE):
     return json.loads(checked([program, "--endpoints", cluster.endpoints(nodes), "-o", "json", *map(str, words)], HOUR))
 
 
-def settings_of(program, **more):
-    """The nodes share one machine. 0.2 has no such setting, and takes less."""
-    return {**more, "storage": {"memory": "1GiB"}} if program == GYRED else more
+def settings_of(**more):
+    """The nodes share one machine."""
+    return {**more, "storage": {"memory": "1GiB"}}
 
 
 def digests(node):
@@ -79,7 +79,7 @@ class Loaded:
 
     def _load(self, partition):
         shutil.rmtree(self.home, ignore_errors=True)
-        with Cluster(3, settings_of(GYRED), [f"{self.home}/loading/{i}" for i in range(3)]) as cluster:
+        with Cluster(3, settings_of(), [f"{self.home}/loading/{i}" for i in range(3)]) as cluster:
             if partition:
                 cluster.create_keyspace("orders", n=3, partition_until=b"/")
             gyre(cluster, *self.bench, "--op", "get", "--load", "--in-flight", 2048, "--seconds", 0.001)
@@ -102,7 +102,7 @@ class Loaded:
         addresses = [f"127.0.0.1:{port}" for port in ports]
         for node, program, address in zip(cluster.nodes, programs, addresses):
             node.program = program
-            node.write_config(3, addresses, settings_of(program, listen={"advertise_peer": address}, **settings))
+            node.write_config(3, addresses, settings_of(listen={"advertise_peer": address}, **settings))
         with contextlib.ExitStack() as running:
             running.callback(shutil.rmtree, copy)
             if round_trip_seconds is not None:
