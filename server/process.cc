@@ -129,7 +129,7 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
   }
   Lasting lasting = {.watchdog = {config.limits.thread_stall, go_on}};
   const auto resets = [&] { return config.node.reset_after_removal && lasting.has_left; };
-  // By default the exit code is 1 for every failure, so scripts recognise a removed node by this field.
+  // Scripts that cannot see the exit code recognise a removed node by this field.
   const auto ended = [&](absl::Status end) {
     if (!end.ok() && lasting.has_left) LogError("this node has left its cluster", {{"event", "left"}});
     is_final = !end.ok() && lasting.is_excluded;

@@ -106,7 +106,7 @@ const Floor kFloors[] = {
     {"client/dynamodb/expression/", {"client/dynamodb/"}, {"absl/container/", "absl/strings/"}},
     {"client/dynamodb/statement/", {"client/dynamodb/", "storage/format/sha256.h"}, {"absl/strings/"}},
     {"client/dynamodb/table/",
-     {"client/dynamodb/", "gyre/", "ring/rules.h", "storage/format/sha256.h"},
+     {"client/dynamodb/", "client/calls/internal_put.h", "gyre/", "ring/rules.h", "storage/format/sha256.h"},
      {"absl/"}},
     {"client/dynamodb/rows/", {"client/dynamodb/"}, {"absl/"}},
     {"client/dynamodb/protocol/", {"client/dynamodb/", "storage/format/sha256.h"}, {"absl/"}},

@@ -10,7 +10,6 @@
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
 #include "client/transport/wire.h"
-#include "ring/features.h"
 #include "ring/partition.h"
 #include "ring/ring.h"
 #include "ring/token.h"
@@ -93,18 +92,6 @@ std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
 }
 
 }  // namespace
-
-absl::Status CheckAnsweringNodeHas(const Feature& feature, const v1::Topology& topology) {
-  for (const v1::Node& node : topology.nodes()) {
-    if (node.id() != topology.answered_by()) continue;
-    const std::string& version = node.facts().version();
-    if (version.empty()) return absl::UnavailableError("the node has just started; ask again");
-    if (!Predates(feature, version)) break;
-    return absl::FailedPreconditionError(
-        WhyHeldBack(feature, "node " + node.id() + " at " + node.address(), version));
-  }
-  return absl::OkStatus();
-}
 
 KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire) {
   return {.id = wire.id(),
@@ -263,18 +250,6 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_partition_bytes(keyspace.partition_bytes);
   AddCopiesToWire(RingCopiesOf(keyspace.copies), wire);
   wire.set_local_quorums(keyspace.local_quorums);
-  if ((*stubs)->reached.topology().regions().empty() &&
-      (!keyspace.copies.empty() || keyspace.local_quorums)) {
-    if (absl::Status known = CheckAnsweringNodeHas(feature::kRegions, (*stubs)->reached.topology());
-        !known.ok())
-      return known;
-  }
-  if (keyspace.conflict == "linearizable" ||
-      PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
-    if (absl::Status known = CheckAnsweringNodeHas(feature::kKeyspaceRules, (*stubs)->reached.topology());
-        !known.ok())
-      return known;
-  }
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::CreateKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};

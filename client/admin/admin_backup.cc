@@ -41,8 +41,6 @@ class Stream final : public NodeBackup {
     if (!stream_->Read(&reply)) return End();
     if (!reply.has_head()) return absl::InternalError("the node began its backup without a head");
     const v1::BackupHead& head = reply.head();
-    takes_marks_ = head.takes_marks();
-    checks_sums_ = head.checks_sums();
     holds_ = head.holds();
     head_ = {.node = head.node(),
              .cluster_id = head.cluster_id(),
@@ -50,7 +48,7 @@ class Stream final : public NodeBackup {
              .stable_cut = head.stable_cut(),
              .keyspaces = {},
              .complete = {}};
-    if (head.has_cut_of_all()) head_.cut_of_all = head.cut_of_all();
+    head_.cut_of_all = head.cut_of_all();
     head_.filling = head.filling();
     for (const v1::Keyspace& keyspace : head.keyspaces()) head_.keyspaces.push_back(KeyspaceOf(keyspace));
     for (const v1::BackupRange& range : head.complete()) {
@@ -79,7 +77,7 @@ class Stream final : public NodeBackup {
   }
 
   absl::Status SkipUnchanged(std::span<const BackupMark> marks) override {
-    if (!takes_marks_ || marks.empty()) return absl::OkStatus();
+    if (marks.empty()) return absl::OkStatus();
     marked_ += marks.size();
     v1::BackupRequest request;
     for (const BackupMark& mark : marks) {
@@ -119,7 +117,6 @@ class Stream final : public NodeBackup {
              .content = std::move(*wire.mutable_content()),
              .mark = std::nullopt};
     if (wire.has_mark()) chunk.mark = MarkOf(*wire.mutable_mark());
-    if (chunk.mark && !checks_sums_) chunk.mark->sum.clear();
     return true;
   }
 
@@ -147,8 +144,6 @@ class Stream final : public NodeBackup {
   const std::unique_ptr<grpc::ClientReaderWriter<v1::BackupRequest, v1::BackupReply>> stream_;
   const uint32_t chunk_rows_;
   BackupHead head_;
-  bool takes_marks_ = false;
-  bool checks_sums_ = false;
   bool holds_ = false;
   std::vector<BackupMismatch> mismatches_;
   uint64_t marked_ = 0;  // chunks

@@ -32,9 +32,9 @@ struct BackupHead {
   uint64_t layout_epoch = 0;
   uint64_t stable_cut = 0;  // that the node held
   std::vector<KeyspaceInfo> keyspaces;
-  std::vector<BackupRange> complete;        // what it has all rows of, as far as its stable cut reaches
-  std::optional<uint64_t> cut_of_all = {};  // that it knew all members to have held; nullopt before 0.4
-  bool filling = false;                     // it has lost its store; not told before 0.4
+  std::vector<BackupRange> complete;  // what it has all rows of, as far as its stable cut reaches
+  uint64_t cut_of_all = 0;            // that it knew all members to have held
+  bool filling = false;               // it has lost its store
 };
 // Where a chunk of a node's own rows lies, and by what the node knows the next time that they are as they
 // were.

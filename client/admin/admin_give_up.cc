@@ -13,11 +13,6 @@ std::chrono::system_clock::time_point DecisionDeadline() {
 }
 
 absl::StatusOr<GiveUpResult> GiveUpResultOf(const absl::StatusOr<v1::GiveUpReply>& reply) {
-  if (absl::IsUnimplemented(reply.status())) {
-    return absl::FailedPreconditionError(
-        "the asked node runs 0.2.0 or older, and this needs version 0.3.0 on every member that is up; "
-        "nothing was changed: upgrade those first");
-  }
   if (!reply.ok()) return reply.status();
   return GiveUpResult{.given_up = {reply->given_up().begin(), reply->given_up().end()},
                       .kept = {reply->kept().begin(), reply->kept().end()},

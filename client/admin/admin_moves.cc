@@ -52,9 +52,6 @@ auto CallWithChanges(const auto& stubs, auto method, auto request, const Cluster
   if (!stubs.ok()) return stubs.status();
   const v1::Topology& topology = (*stubs)->reached.topology();
   const bool names_regions = !changes.placements.empty() || !changes.name_region.empty();
-  if (names_regions && topology.regions().empty()) {
-    if (absl::Status known = CheckAnsweringNodeHas(feature::kRegions, topology); !known.ok()) return known;
-  }
   ToWire(changes, *request.mutable_changes());
   // The node logs the request, and a cluster without regions shall not speak of them.
   const auto has_region = [](const v1::Node& node) { return !node.region().empty(); };

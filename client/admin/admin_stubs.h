@@ -10,7 +10,6 @@
 #include "gyre/admin.h"
 #include "proto/admin.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
-#include "ring/features.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -20,8 +19,6 @@ inline absl::Status StatusOf(const grpc::Status& status) {
 }
 
 KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire);
-// An older node would ignore the feature's fields, and do something else than it was asked.
-absl::Status CheckAnsweringNodeHas(const Feature& feature, const v1::Topology& topology);
 
 struct AdminClient::Stubs {
   std::shared_ptr<grpc::Channel> channel;  // which was connected

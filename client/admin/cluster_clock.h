@@ -12,11 +12,10 @@ namespace gyre {
 // Asks once, and counts on by the steady clock.
 class ClusterClock {
  public:
-  // Nodes before 0.4 do not tell their time. With them it is this machine's.
   static absl::StatusOr<ClusterClock> Ask(AdminClient admin) {
     const absl::StatusOr<uint64_t> now_ms = admin.NowMs();
     if (!now_ms.ok()) return now_ms.status();
-    return *now_ms == 0 ? OfThisMachine() : ClusterClock(*now_ms);
+    return ClusterClock(*now_ms);
   }
   static ClusterClock OfThisMachine() { return ClusterClock(Read<std::chrono::system_clock>()); }
 

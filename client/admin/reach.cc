@@ -9,6 +9,7 @@
 #include "client/base/credentials.h"
 #include "client/base/endpoint.h"
 #include "client/transport/cluster/cluster_map.h"
+#include "client/transport/supported_node.h"
 #include "gyre/admin.h"
 #include "proto/channel.h"
 
@@ -80,6 +81,12 @@ bool SeesMostMembers(const v1::Topology& topology) {
   return balance > 0;
 }
 
+// Which failure is reported: a node that is too old, or else a silent one, or else one that refuses.
+int WeightOf(const absl::Status& failure) {
+  if (absl::IsFailedPrecondition(failure)) return 2;
+  return absl::IsDeadlineExceeded(failure) ? 1 : 0;
+}
+
 }  // namespace
 
 // Endpoints are tried in order. The next one is asked after a failure, or after a second or a quarter of the
@@ -114,7 +121,10 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach(Prefer pr
         probes.Next(more || last_resort != nullptr ? move_on_at : EndpointProbes::WallTime::max());
     if (probe == nullptr && !more) break;
     if (probe == nullptr) continue;
-    if (probe->status.ok()) {
+    const absl::Status why = probe->status.ok()
+                                 ? CheckNodeIsSupported(probe->reply.topology(), probe->endpoint)
+                                 : NotReached(probe->endpoint, probe->credentials, probe->status);
+    if (why.ok()) {
       auto stubs = std::make_unique<Stubs>(Stubs{probe->channel, v1::Kv::NewStub(probe->channel),
                                                  v1::Admin::NewStub(probe->channel), deadline,
                                                  std::move(probe->reply), probe->endpoint});
@@ -126,9 +136,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach(Prefer pr
       if (last_resort == nullptr) last_resort = std::move(stubs);
       continue;
     }
-    // A silent endpoint is reported in preference to those that refuse.
-    const absl::Status why = NotReached(probe->endpoint, probe->credentials, probe->status);
-    if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
+    if (WeightOf(why) >= WeightOf(failure)) failure = why;
   }
   if (last_resort != nullptr) return last_resort;
   return AsUnreached(failure);

@@ -18,7 +18,7 @@ struct WireStatus {
 
   v1::ClusterStatusReply reply;
   std::string endpoint = {};  // The address that answered, as HOST:PORT.
-  uint64_t now_ms = 0;        // That node's clock, since 1970. 0 before 0.4.
+  uint64_t now_ms = 0;        // That node's clock, since 1970.
 };
 
 }  // namespace sdk_v1

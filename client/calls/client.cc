@@ -13,6 +13,7 @@
 #include "client/base/forks.h"
 #include "client/calls/call_of.h"
 #include "client/calls/handle.h"
+#include "client/calls/internal_put.h"
 #include "client/calls/settle.h"
 #include "client/calls/update.h"
 #include "client/transport/cork.h"
@@ -203,12 +204,18 @@ void Client::Together(const std::function<void()>& start_calls) {
 
 void Client::AsyncPut(std::string key, std::string value, const PutOptions& options,
                       Callback<PutResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
+  InternalPut().Start(*this, std::move(key), std::move(value), options, std::move(done));
+}
+
+void InternalPut::Start(Client& client, std::string key, std::string value, const PutOptions& options,
+                        Client::Callback<PutResult> done) const {
+  const Client::Handle& handle = *client.handle_;
+  if (absl::Status here = InItsProcess(handle.forks); !here.ok()) return Answer(done, std::move(here));
   if (options.may_have_been_sent && options.write_id.empty()) {
     return Answer(done,
                   absl::InvalidArgumentError("a put that may have been sent before needs its write_id"));
   }
-  PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
+  PutRequest request{.keyspace = options.keyspace.empty() ? client.keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .value = std::move(value),
                      .w = options.w,
@@ -218,21 +225,22 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .expires_at_ms = options.expires_at_ms,
                      .write_id = options.write_id,
                      .retry = options.may_have_been_sent,
-                     .beyond_partition_limit = options.beyond_partition_limit,
+                     .beyond_partition_limit = beyond_partition_limit,
                      .if_absent = options.if_absent,
                      .if_version = options.if_version,
-                     .version_above = options.version_above,
+                     .version_above = version_above,
                      .stamp_ms = options.may_have_been_sent ? options.first_sent_at_ms : 0,
                      .keep_expiry = options.keep_expiry,
-                     .else_expires_at_ms = options.else_expires_at_ms,
+                     .else_expires_at_ms = else_expires_at_ms,
                      .tell_value_found = options.tell_value_found,
                      .not_after_ms = options.not_after_ms,
-                     .counts_as_delete = options.counts_as_delete};
-  done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
-  StartCall<PutResult>(
-      handle_->connection, std::move(request),
-      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
-      std::move(done));
+                     .counts_as_delete = counts_as_delete};
+  done = AfterWrite(handle.contexts, request.keyspace, request.key, std::move(done));
+  StartCall<PutResult>(handle.connection, std::move(request),
+                       {.kind = CallKind::kPut,
+                        .timeout = options.timeout.value_or(client.timeout_),
+                        .tracker = handle.tracker},
+                       std::move(done));
 }
 
 void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done) {

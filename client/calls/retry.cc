@@ -28,8 +28,9 @@ NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
   }
   switch (fate) {
     case Fate::kNotSent:
-      // A limit of our own is no better at another node.
+      // A limit of our own is no better at another node. FAILED_PRECONDITION: this node is too old.
       return status.code() == absl::StatusCode::kUnavailable ||
+                     status.code() == absl::StatusCode::kFailedPrecondition ||
                      status.code() == absl::StatusCode::kDeadlineExceeded ||
                      status.code() == absl::StatusCode::kUnauthenticated ||
                      status.code() == absl::StatusCode::kPermissionDenied

@@ -23,7 +23,6 @@ struct Settling {
     if (!status.ok()) return done(status);
     std::erase_if(page.rows, [](const ScanRow& row) { return row.values.empty(); });
     for (ScanRow& row : page.rows) {
-      row.unsettled = false;
       if (keys_only) row.values.front().bytes.clear();
     }
     done(std::move(page));
@@ -45,7 +44,7 @@ Client::Callback<ScanPage> AfterSettling(std::shared_ptr<Connection> connection,
           settings = std::move(settings), done = std::move(done)](absl::StatusOr<ScanPage> page) {
     std::vector<std::pair<size_t, std::string>> unsettled;
     for (size_t place = 0; page.ok() && place < page->rows.size(); ++place) {
-      if (page->rows[place].unsettled) unsettled.emplace_back(place, page->rows[place].key);
+      if (page->rows[place].values.empty()) unsettled.emplace_back(place, page->rows[place].key);
     }
     if (unsettled.empty()) return done(std::move(page));
     const std::shared_ptr<Settling> settling(

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/base/callbacks.h"
+#include "client/calls/internal_put.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -58,7 +59,7 @@ absl::Status WithAdvice(const absl::Status& status, bool retries) {
   absl::Status advised = absl::ResourceExhaustedError(
       std::string(status.message()) + ". Concurrent updates added those siblings, and nothing was written. " +
       (retries ? "The update was retried until its timeout; raise that, or use fewer concurrent updates"
-               : "To retry automatically, set UpdateOptions::retry_at_sibling_limit"));
+               : "To retry automatically, leave UpdateOptions::retry_at_sibling_limit true"));
   status.ForEachPayload(
       [&](absl::string_view url, const absl::Cord& value) { advised.SetPayload(url, value); });
   return advised;
@@ -83,9 +84,9 @@ void Write(Updating& update, GetResult read, Resolved resolved, std::function<vo
                        .strict = options.strict,
                        .context = std::move(read.context),
                        .ttl = options.ttl,
-                       .timeout = options.timeout,
-                       .else_expires_at_ms = expiry};
-  update.client.AsyncPut(update.key, *std::move(resolved), put, written);
+                       .timeout = options.timeout};
+  InternalPut{.else_expires_at_ms = expiry}.Start(update.client, update.key, *std::move(resolved), put,
+                                                  written);
 }
 
 // A linearizable key refuses the write when another came between, and any other key when too many did. Those

@@ -6,6 +6,7 @@
 
 #include "client/base/callbacks.h"
 #include "client/calls/handle.h"
+#include "client/calls/internal_put.h"
 #include "gyre/client.h"
 
 namespace gyre {
@@ -31,8 +32,13 @@ absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddO
 }
 
 absl::StatusOr<PutResult> Client::Put(std::string key, std::string value, const PutOptions& options) {
+  return InternalPut().Run(*this, std::move(key), std::move(value), options);
+}
+
+absl::StatusOr<PutResult> InternalPut::Run(Client& client, std::string key, std::string value,
+                                           const PutOptions& options) const {
   return Await<absl::StatusOr<PutResult>>(
-      [&](auto done) { AsyncPut(std::move(key), std::move(value), options, std::move(done)); });
+      [&](auto done) { Start(client, std::move(key), std::move(value), options, std::move(done)); });
 }
 
 absl::StatusOr<GetResult> Client::Get(std::string key, const GetOptions& options) {

@@ -37,8 +37,8 @@ void Describe(gateway::FlagTable& table, Flags& flags) {
                   "Number of shards in new streams, 1 to 64. Default: 4.");
   table.AddNumber(
       "--stream-shard-seconds", flags.stream_shard_seconds, 0, kShardSecondsMax,
-      "In new streams, close each shard and start a child shard after this time, 0 to 14400. DynamoDB "
-      "uses about 14400. 0.4 gateways reject such tables. Default: 0, never.");
+      "In new streams, close each shard and start a child shard after this time, 0 to 14400; 0 means "
+      "never. Default: 14400, as in DynamoDB.");
   table.AddResourceFlags();
   table.AddText(
       "--cors-origins", "ORIGIN,...",

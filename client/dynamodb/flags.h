@@ -20,7 +20,7 @@ struct Flags : gateway::CommonFlags {
   bool allow_insecure = false;
   uint32_t replicas = 3;
   uint32_t stream_shards = 4;
-  uint32_t stream_shard_seconds = 0;  // 0: shards never close
+  uint32_t stream_shard_seconds = 14400;  // 0: shards never close
   std::vector<std::string> cors_origins;
   bool store_settings_without_effect = false;
   bool mend_indexes = false;

@@ -17,7 +17,6 @@ namespace {
 // These stand before the lock's key, so that a program which lists its locks by a prefix finds no queue.
 constexpr char kLockCounterPrefix[] = ".gyre-queue:";
 constexpr char kLockPlacePrefix[] = ".gyre-place:";
-constexpr char kOldLinePrefix[] = ".gyre-waiters:";
 
 constexpr int64_t kFrontUnit = 1'000'000'000;
 constexpr int64_t kLockCounterMax = 8 * kFrontUnit * kFrontUnit;  // leaves room for every sum here
@@ -155,17 +154,6 @@ std::optional<LockTickets> LockQueue::MoveFront(int64_t from, int64_t to) {
 
 void LockQueue::DeletePlace() {
   if (std::exchange(has_place_, false)) client_.Delete(place(), OfDelete()).IgnoreError();
-}
-
-bool LockQueue::ReadOldLine(const std::stop_token& stop) {
-  const absl::StatusOr<GetResult> line = Get(kOldLinePrefix + lock_key_, stop);
-  const bool is_line = line.ok() && line->found() && line->values.front().bytes.starts_with("waiting: ");
-  old_line_version_ = is_line ? line->version() : 0;
-  return is_line;
-}
-
-void LockQueue::RemoveOldLine() {
-  client_.Delete(kOldLinePrefix + lock_key_, OfDelete(old_line_version_)).IgnoreError();
 }
 
 absl::StatusOr<GetResult> LockQueue::Get(const std::string& key, const std::stop_token& stop) {

@@ -36,11 +36,6 @@ class LockQueue {
   // Saves the delete of the place.
   void PlaceIsGone() { has_place_ = false; }
 
-  // Whether waiters of 0.4 stand in their own line.
-  bool ReadOldLine(const std::stop_token& stop);
-  // Does nothing if the line has changed since it was read. A living waiter joins it again.
-  void RemoveOldLine();
-
  private:
   std::optional<LockTickets> DrawTicket(uint64_t random);
   std::optional<LockTickets> CallNext(LockTickets queue, int64_t from);
@@ -57,8 +52,7 @@ class LockQueue {
   const std::string lock_key_;
   const std::string counter_key_;
   uint64_t counter_version_ = 0;  // as last read; 0: absent
-  uint64_t old_line_version_ = 0;
-  int64_t ticket_ = 0;  // 0: none
+  int64_t ticket_ = 0;            // 0: none
   bool has_place_ = false;
 };
 

@@ -68,13 +68,13 @@ TurnRules::Step TurnRules::Decide(TimePoint now, const LockSight& sight) {
     if (!sight.lock) stall_.unread_since = now;
   }
   NoteLock(now, sight);
-  if (role_ == Role::kFirst) return DecideAsFirst(now, sight);
+  if (role_ == Role::kFirst) return sight.is_free() ? Step::kTake : Step::kWait;
   // The queue gives only order, so the lock must work without it.
   const Step without_queue = sight.is_free() ? Step::kTake : Step::kWait;
   if (!sight.queue) return without_queue;
   if (role_ == Role::kOutside) {
     if (now < join_at_) return without_queue;
-    return sight.is_free() && sight.queue->empty() && !sight.old_waiters ? Step::kTake : Step::kJoin;
+    return sight.is_free() && sight.queue->empty() ? Step::kTake : Step::kJoin;
   }
   if (now < TurnEnds() && stall_.holders <= kHoldersMax) return Step::kWait;
   return stall_.failed_skips < kFailedSkipsMax || !sight.is_free() ? Step::kSkip : Step::kTake;
@@ -106,16 +106,6 @@ void TurnRules::NoteLock(TimePoint now, const LockSight& sight) {
   expires_at_ = ExpiryOfLock(now, *sight.lock);
   const std::string& holder = sight.lock->values.front().bytes;
   if (std::exchange(stall_.holder, holder) != holder) ++stall_.holders;
-  yields_until_.reset();
-}
-
-TurnRules::Step TurnRules::DecideAsFirst(TimePoint now, const LockSight& sight) {
-  if (!sight.is_free()) return Step::kWait;
-  if (sight.old_waiters && !std::exchange(has_yielded_, true)) yields_until_ = now + kOldWaitersTurn;
-  if (!yields_until_) return Step::kTake;
-  if (now < *yields_until_) return Step::kWait;
-  yields_until_.reset();
-  return Step::kTakeFromOldWaiters;
 }
 
 void TurnRules::Joined(TimePoint now, const std::optional<LockTickets>& queue) {
@@ -154,7 +144,6 @@ TimePoint TurnRules::NextLook(TimePoint now, bool watched, uint64_t random) {
   if (role_ == Role::kOutside) return poll_at;
   watched_ = watched && times_skipped_ == 0;  // it may have missed its turn because its watch is late
   if (role_ == Role::kFirst) {
-    if (yields_until_ > now) return *yields_until_;
     // An expiry makes no event, and neither does a put of this waiter that has failed.
     return watched_ && !stall_.free_since ? std::clamp(expires_at_, poll_at, now + kPauseOfFirst) : poll_at;
   }

@@ -22,7 +22,6 @@ struct LockTickets {
 struct LockSight {
   std::optional<GetResult> lock = {};     // unset: it was not read
   std::optional<LockTickets> queue = {};  // unset: it was not read, or cannot be
-  bool old_waiters = false;               // waiters of 0.4 stand in their own line
   // In a keyspace that is not linearizable nothing has a version. The put then says what is wrong.
   bool is_free() const { return lock && lock->version() == 0; }
   bool is_held() const { return lock && lock->version() != 0; }
@@ -41,8 +40,6 @@ class TurnRules {
   static constexpr std::chrono::milliseconds kShortTurn{125};
   // A waiter that was skipped so often acts as a first one. Otherwise a slow one could starve.
   static constexpr int kSkippedMax = 3;
-  // A free lock is left to waiters of 0.4 for so long, once.
-  static constexpr std::chrono::milliseconds kOldWaitersTurn{250};
 
   enum class Role : uint8_t {
     kOutside,  // has no ticket, and polls
@@ -52,9 +49,8 @@ class TurnRules {
   enum class Step : uint8_t {
     kWait,
     kTake,
-    kTakeFromOldWaiters,  // they have not used their turn, so their line is to be removed
-    kJoin,                // report the result by Joined
-    kSkip,                // the first to_skip() tickets; report the result by Skipped
+    kJoin,  // report the result by Joined
+    kSkip,  // the first to_skip() tickets; report the result by Skipped
   };
 
   // Whether a look may read nothing, provided that a waiter ahead is known to be alive.
@@ -97,7 +93,6 @@ class TurnRules {
   TimePoint TurnEnds() const;
   void Follow(const LockTickets& queue);
   void NoteLock(TimePoint now, const LockSight& sight);
-  Step DecideAsFirst(TimePoint now, const LockSight& sight);
 
   Role role_ = Role::kOutside;
   int64_t ticket_ = 0;  // above front_ while it is queued
@@ -109,8 +104,6 @@ class TurnRules {
   int times_skipped_ = 0;
   TimePoint join_at_ = TimePoint::min();
   TimePoint expires_at_ = TimePoint::max();  // the holder's key
-  bool has_yielded_ = false;                 // to waiters of 0.4
-  std::optional<TimePoint> yields_until_;
 };
 
 }  // namespace sdk_v1

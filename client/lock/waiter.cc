@@ -17,8 +17,7 @@ LockWaiter::LockWaiter(Client client, Settings settings)
 
 absl::StatusOr<LockSight> LockWaiter::Look() {
   using enum TurnRules::Role;
-  if (reported_)
-    return LockSight{.lock = std::exchange(reported_, std::nullopt), .old_waiters = old_waiters_};
+  if (reported_) return LockSight{.lock = std::exchange(reported_, std::nullopt)};
   const TimePoint now = settings_.now();
   if (rules_.MayRest(now) && companions_.OneIsAhead()) return LockSight{};
   const bool starts_with_queue = rules_.StartsWithQueue(now);
@@ -30,11 +29,8 @@ absl::StatusOr<LockSight> LockWaiter::Look() {
   // A newcomer reads the lock first, so that an error ends its look after one call.
   if (rules_.role() == kOutside || (rules_.role() == kQueued && !starts_with_queue && sight->is_free()))
     queue = queue_.Read(settings_.stop);
-  if (queue && (queue->empty() || queue->front == queue_.ticket()))
-    old_waiters_ = queue_.ReadOldLine(settings_.stop);
   if (settings_.stop.stop_requested()) return StoppedByToken();
   sight->queue = queue;
-  sight->old_waiters = old_waiters_;
   return sight;
 }
 
@@ -59,10 +55,8 @@ bool LockWaiter::Act(const LockSight& sight) {
     const std::optional<LockTickets> queue = queue_.Skip(*sight.queue, rules_.to_skip());
     rules_.Skipped(settings_.now(), queue);
     return sight.is_free() && rules_.role() == TurnRules::Role::kFirst;
-  } else if (step == kTakeFromOldWaiters) {
-    queue_.RemoveOldLine();
   }
-  return step == kTake || step == kTakeFromOldWaiters;
+  return step == kTake;
 }
 
 void LockWaiter::LostRace(const LockSight& sight) {

@@ -56,7 +56,6 @@ class LockWaiter {
   LockCompanions companions_;
   TurnRules rules_;
   std::optional<GetResult> reported_;  // the lock's state from the watch, which saves the next look a read
-  bool old_waiters_ = false;
 };
 
 }  // namespace sdk_v1

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "client/transport/supported_node.h"
 #include "ring/regions.h"
 
 namespace gyre {
@@ -264,10 +265,9 @@ void Discovery::PingOthers(PeerId silent, const std::function<void()>& answered)
     if (working && others.size() > 1) break;
     if (id != silent && id != working && !IsUnwanted(id)) others.push_back(PeerAt(id));
   }
-  const std::string digest = layout_digest_;
   lock.unlock();
   for (const std::shared_ptr<Peer>& other : others) {
-    other->channel().Ping(digest, [other, answered] {
+    other->channel().Ping([other, answered] {
       other->Connect();
       answered();
     });
@@ -339,6 +339,8 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
   if (lineage_.Disowns(origin)) return Disowned(book_[peer].address);
   const bool replaced = lineage_.IsStranger(origin);
   if (replaced && !ReplacesCluster(peer)) return Disowned(book_[peer].address);
+  if (absl::Status supported = CheckNodeIsSupported(topology, book_[peer].address); !supported.ok())
+    return supported;
   if (replaced) {
     clocks().Forget();
     region_.Forget();

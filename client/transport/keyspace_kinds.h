@@ -20,7 +20,6 @@ class KeyspaceKinds {
 
  private:
   std::map<std::string, KeyspaceKind> kinds_;
-  bool limits_enforced_ = false;
 };
 
 }  // namespace sdk_v1

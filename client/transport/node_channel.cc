@@ -9,7 +9,6 @@
 #include "client/transport/wire.h"
 #include "gyre/client.h"
 #include "proto/channel.h"
-#include "ring/features.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -124,11 +123,9 @@ void NodeChannel::AskTopology(std::function<void(const grpc::Status&, const v1::
                                v1::TopologyReply& reply) { done(status, reply.topology()); });
 }
 
-void NodeChannel::Ping(std::string known_digest, std::function<void()> answered) {
+void NodeChannel::Ping(std::function<void()> answered) {
   v1::TopologyRequest request;
   request.set_ping(true);
-  request.set_brief(true);
-  request.set_known_digest(std::move(known_digest));
   Ask<v1::TopologyReply>(
       std::move(request), environment_.connect_timeout, /*stop=*/{},
       [](v1::Kv::Stub& stub, auto... call) { stub.async()->Topology(std::move(call)...); },
@@ -157,18 +154,11 @@ void NodeChannel::AskChanges(const ChangesRequest& request,
 absl::Status NodeChannel::FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context) {
   absl::Status error = ErrorOfUnaryCall(status, context);
   switch (status.error_code()) {
-    case grpc::StatusCode::UNIMPLEMENTED:
-      return absl::FailedPreconditionError(
-          WhyHeldBack(feature::kWatching, "node " + address_, "an older one"));
     case grpc::StatusCode::INVALID_ARGUMENT:
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
       return error;
     case grpc::StatusCode::UNAVAILABLE:
-      if (ReasonOf(error) == Reason::kRelayFailed || older_nodes::RelayFailed(status.error_message()))
-        return WithReason(error, Reason::kRelayFailed);
-      if (older_nodes::CannotRelay(status.error_message()))
-        return absl::UnavailableError(
-            WhyHeldBack(feature::kRelayedWatch, "node " + address_, "an older one"));
+      if (ReasonOf(error) == Reason::kRelayFailed) return error;
       [[fallthrough]];
     default:
       return WhyNotReached(status);

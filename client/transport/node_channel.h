@@ -32,9 +32,8 @@ class NodeChannel : public std::enable_shared_from_this<NodeChannel> {
   // Asks for the node's topology, within the connect timeout. `known_digest` is as in TopologyRequest.
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                    std::string known_digest = {});
-  // Calls `answered` only if the node answers within the connect timeout. The digest shortens the reply of
-  // an older node.
-  void Ping(std::string known_digest, std::function<void()> answered);
+  // Calls `answered` only if the node answers within the connect timeout.
+  void Ping(std::function<void()> answered);
   void AskChanges(const ChangesRequest& request,
                   std::function<void(const absl::Status&, v1::ChangesReply&)> done);
   // As NotReached, for the status of AskTopology.

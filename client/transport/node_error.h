@@ -6,7 +6,7 @@
 #include <string>
 
 #include "gyre/connection.h"
-#include "proto/older_nodes.h"
+#include "proto/kv.pb.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -14,7 +14,7 @@ inline namespace sdk_v1 {
 // A reason of a later release is left out.
 inline absl::Status WithWireReason(const absl::Status& error, v1::Reason sent) {
   if (!v1::Reason_IsValid(sent)) return error;
-  return WithReason(error, static_cast<Reason>(older_nodes::ReasonOf(error, sent)));
+  return WithReason(error, static_cast<Reason>(sent));
 }
 
 // For a unary call that has ended with an error.

@@ -11,18 +11,11 @@
 #include "proto/arena_message.h"
 #include "proto/channel.h"
 #include "proto/kv.grpc.pb.h"
-#include "ring/features.h"
 #include "ring/replication.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
-
-bool TakesPages(const v1::Topology& topology) {
-  return topology.active_layouts() <= 1 && std::ranges::none_of(topology.nodes(), [](const v1::Node& node) {
-           return node.member() && !node.given_up() && Predates(feature::kPutPages, node.facts().version());
-         });
-}
 
 absl::Status CallPutPage(const std::shared_ptr<v1::Kv::Stub>& stub, const std::string& keyspace,
                          const std::vector<PageSender::Put>& puts, std::chrono::milliseconds timeout) {
@@ -86,7 +79,7 @@ class GrpcPageSender final : public PageSender {
   }
 
   void Learn(const v1::Topology& topology, const Credentials& credentials) {
-    if (!TakesPages(topology)) return;
+    if (topology.active_layouts() > 1) return;
     const auto peer_of = [&](const std::string& address) {
       stubs_.push_back(StubTo(address, credentials));
       return static_cast<PeerId>(stubs_.size() - 1);

@@ -416,7 +416,7 @@ void Peer::Tick(TimePoint scheduled) {
 
 void Peer::SendPings(PeerHost& host, const FailoverPolicy::Decision& decision) {
   if (decision.action == HangDetector::Action::kPingNode) {
-    channel_->Ping(host.LayoutDigest(), [self = shared_from_this()] {
+    channel_->Ping([self = shared_from_this()] {
       std::unique_lock lock(self->mutex_);
       self->policy_.PingAnswered(Clock::now());
       self->UnlockAndPlanTick(lock);

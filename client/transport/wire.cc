@@ -52,11 +52,8 @@ void FillAdd(const PutRequest& r, int64_t delta, v1::AddRequest& add) {
 }
 
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
-  if (r.delta)
-    return FillAdd(r, *r.delta, r.lowest || r.highest ? *wire.mutable_add_within() : *wire.mutable_add());
-  v1::PutRequest& put = r.keep_expiry || r.not_after_ms != 0 ? *wire.mutable_put_keeping()
-                        : r.if_absent || r.if_version        ? *wire.mutable_put_if()
-                                                             : *wire.mutable_put();
+  if (r.delta) return FillAdd(r, *r.delta, *wire.mutable_add());
+  v1::PutRequest& put = *wire.mutable_put();
   put.set_keyspace(r.keyspace);
   put.set_key(r.key);
   put.set_value(r.value);
@@ -88,9 +85,7 @@ void Fill(const GetRequest& r, v1::SessionRequest& wire) {
 }
 
 void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
-  v1::DeleteRequest& del = r.not_after_ms != 0 ? *wire.mutable_delete_in_time()
-                           : r.if_version      ? *wire.mutable_delete_if()
-                                               : *wire.mutable_delete_();
+  v1::DeleteRequest& del = *wire.mutable_delete_();
   del.set_keyspace(r.keyspace);
   del.set_key(r.key);
   if (r.w) ToWire(*r.w, *del.mutable_w());
@@ -114,15 +109,13 @@ void FillPage(const ScanRequest& r, auto& scan) {
 
 void Fill(const ScanRequest& r, v1::SessionRequest& wire) {
   if (!r.range) {
-    if (!r.mark_unsettled && r.after_key.empty() && r.first_token == 0 && r.last_token == UINT64_MAX)
-      return FillPage(r, *wire.mutable_scan());
-    v1::ScanRequest& scan = *wire.mutable_scan_exactly();
+    v1::ScanRequest& scan = *wire.mutable_scan();
     scan.set_after_key(r.after_key);
     scan.set_first_token(r.first_token);
     scan.set_last_token(r.last_token);
     return FillPage(r, scan);
   }
-  v1::RangeRequest& range = r.mark_unsettled ? *wire.mutable_range_exactly() : *wire.mutable_range();
+  v1::RangeRequest& range = *wire.mutable_range();
   FillPage(r, range);
   range.set_from(r.range->from);
   range.set_to(r.range->to);
@@ -179,8 +172,7 @@ Reply ReplyOf(v1::SessionReply& wire) {
       for (v1::ScanRow& row : *scan.mutable_rows()) {
         page.rows.push_back({.key = std::move(*row.mutable_key()),
                              .values = ValuesOf(*row.mutable_values()),
-                             .context = std::move(*row.mutable_context()),
-                             .unsettled = row.unsettled()});
+                             .context = std::move(*row.mutable_context())});
       }
       page.next_cursor = std::move(*scan.mutable_next_cursor());
       return page;

@@ -139,20 +139,6 @@ void CheckLeavers(Checkup& checkup) {
       });
 }
 
-// A removed node of 0.4 lists itself nowhere, so its own handover would go unnoticed.
-void CheckAskedNode(Checkup& checkup) {
-  const auto was_asked = [&](const v1::Leaver& leaver) {
-    return leaver.node().id() == checkup.topology().answered_by();
-  };
-  if (!checkup.asked().id().empty() || std::ranges::any_of(checkup.survey.status.leavers(), was_asked))
-    return;
-  checkup.findings.push_back(
-      {.kind = "asked-leaver",
-       .title = "The node that answered has left the cluster",
-       .impact = "It may still be handing its data over.",
-       .steps = {{"Ask a member before you stop it:", {"gyre cluster status --endpoints HOST:PORT"}}}});
-}
-
 void CheckNewcomers(Checkup& checkup) {
   if (checkup.rebalancing()) return;
   const Nodes waiting = checkup.Where(
@@ -321,7 +307,6 @@ void CheckMembership(Checkup& checkup) {
   CheckLayout(checkup);
   CheckRebalance(checkup);
   CheckLeavers(checkup);
-  CheckAskedNode(checkup);
   CheckNewcomers(checkup);
   CheckVersions(checkup);
   CheckOtherAdvice(checkup);

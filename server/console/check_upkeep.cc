@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "proto/older_nodes.h"
 #include "server/console/checkup.h"
 #include "server/console/disk_causes.h"
 
@@ -42,7 +41,7 @@ void CheckTombstones(Checkup& checkup) {
   for (const auto& [why, ids] : by_reason)
     absl::StrAppend(&cause, cause.empty() ? "" : " ", "Held back by ", Some(ids), ": ", why, ".");
   const bool unusual = std::ranges::any_of(cut.blocked_by(), [](const v1::CutBlocker& blocker) {
-    const v1::CutBlocker::Kind kind = older_nodes::KindOf(blocker);
+    const v1::CutBlocker::Kind kind = blocker.kind();
     return kind == v1::CutBlocker::CLOCK_BEHIND || kind == v1::CutBlocker::CUT_IN_FUTURE ||
            kind == v1::CutBlocker::JOIN_ABORTED;
   });

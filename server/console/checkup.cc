@@ -72,14 +72,7 @@ bool Checkup::AwaitsMovedRows(const v1::Node& node) const {
 }
 
 int64_t Checkup::UndisturbedMs(const v1::Node& node) const {
-  if (ReportOf(node).stats.counters().contains("gyre_stable_cut_is_suspended"))
-    return LastingMs(node, "undisturbed").value_or(0);
-  int64_t least_ms = INT64_MAX;  // A node of 0.6 does not tell, so only outages are known.
-  for (const v1::Node& each : topology().nodes()) {
-    if (each.member() && !each.given_up())
-      least_ms = std::min(least_ms, IsUp(each) ? static_cast<int64_t>(each.state_ms()) : 0);
-  }
-  return least_ms;
+  return LastingMs(node, "undisturbed").value_or(0);
 }
 
 std::string Checkup::KeysThatAre(double Quorums::*part) const {

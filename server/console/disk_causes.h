@@ -6,7 +6,7 @@
 namespace gyre::health {
 
 // Replaces the cause and the steps of `finding` if the node reports a low disk. Returns it unchanged
-// otherwise, and for a node of 0.5, which lacks the necessary metrics.
+// otherwise.
 Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding finding);
 
 // The members that hold the stable cut back because their disk is full, failing or hung.

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/older_nodes.h"
 #include "server/console/checkup.h"
 
 namespace gyre::health {
@@ -13,7 +12,7 @@ namespace {
 
 Health NotFormed(const Checkup& checkup) {
   const std::string& obstacle = checkup.survey.status.formation_obstacle();
-  const bool lacks_zones = older_nodes::FormationNeedsZones(checkup.survey.status);
+  const bool lacks_zones = checkup.survey.status.formation_needs_zones();
   return {
       "unavailable",
       "Unavailable: the cluster has not formed yet.",

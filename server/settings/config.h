@@ -20,7 +20,7 @@
 namespace gyre {
 
 // What --version prints and what a node tells its peers; the version in CMakeLists.txt.
-inline constexpr std::string_view kGyredVersion = "0.7.0";
+inline constexpr std::string_view kGyredVersion = "0.8.0";
 
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarning, kError };
 enum class LogFormat : uint8_t { kText, kJson };
@@ -37,7 +37,7 @@ struct Config {
     std::string machine;  // empty: the kernel's boot id names it
     int per_machine = 1;
     bool reset_after_removal = false;
-    int final_exit_code = 1;
+    int final_exit_code = 3;
   } node;
   struct {
     std::string client;

@@ -72,7 +72,7 @@ std::span<const Setting> Settings() {
             "if this node is removed from the cluster, it exits and next starts as a new node; a store that "
             "still holds data is moved aside",
             [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
-      Within("node.final_exit_code", kNumber, "1", 1, 125,
+      Within("node.final_exit_code", kNumber, "3", 1, 125,
              "exit code of a node that a restart cannot help, because it was removed, declared dead or taken "
              "over",
              [](Config& c, const Value& v) { Take(v, c.node.final_exit_code); }),

@@ -77,7 +77,6 @@ absl::StatusOr<CausalContext> DecodeContext(std::string_view bytes, uint32_t key
   if (flags == kHasOwn) context.own = ReadOwn(in);
   if (!in.AtEnd()) return Garbled();
   if (binding != Binding(keyspace, key)) {
-    // Released SDKs search this message for frozen::kForeignContext (ring/frozen_phrases.h).
     return WithFailureReason(absl::InvalidArgumentError("The causal context was made for another key or "
                                                         "keyspace; pass the one that was returned for this "
                                                         "key."),

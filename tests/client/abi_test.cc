@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.7.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.8.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.
@@ -55,7 +55,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(Connection), 8u);
   EXPECT_EQ(sizeof(TlsFiles), 96u);
   EXPECT_EQ(sizeof(Replicas), 16u);
-  EXPECT_EQ(sizeof(PutOptions), 272u);
+  EXPECT_EQ(sizeof(PutOptions), 240u);
   EXPECT_EQ(sizeof(GetOptions), 120u);
   EXPECT_EQ(sizeof(AddOptions), 96u);
   EXPECT_EQ(sizeof(DeleteOptions), 152u);
@@ -68,7 +68,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(DeleteResult), 56u);
   EXPECT_EQ(sizeof(Value), 80u);
   EXPECT_EQ(sizeof(GetResult), 64u);
-  EXPECT_EQ(sizeof(ScanRow), 96u);
+  EXPECT_EQ(sizeof(ScanRow), 88u);
   EXPECT_EQ(sizeof(ScanPage), 56u);
   EXPECT_EQ(sizeof(KeyspaceRules), 104u);
   EXPECT_EQ(sizeof(CollectionOptions), 120u);

@@ -82,7 +82,7 @@ class FailoverPolicyTest : public testing::Test {
 
   milliseconds ping_takes = 1h;
   milliseconds others_take = 1ms;
-  WriteConditions conditions = {KeyspaceKind::kSiblings, /*limits_enforced=*/true};
+  WriteConditions conditions = {KeyspaceKind::kSiblings};
   TimePoint now;
   TimePoint heard_at;
   std::multimap<TimePoint, std::function<void()>> events;
@@ -113,11 +113,9 @@ TEST_F(FailoverPolicyTest, EveryLinearizableWriteLeavesAtOnce) {
 
 TEST_F(FailoverPolicyTest, UnderLastWriteWinsOnlyAProtectedPutLeaves) {
   for (const KeyspaceKind kind : {KeyspaceKind::kLastWriteWins, KeyspaceKind::kUnknown}) {
-    conditions = {kind, /*limits_enforced=*/true};
+    conditions = {kind};
     EXPECT_EQ(Stay(PutRequest{.context = "seen"}), 160);
     EXPECT_EQ(Stay(DeleteRequest{.context = "seen"}, 6s), 6000);
-    conditions.limits_enforced = false;
-    EXPECT_EQ(Stay(PutRequest{}, 6s), 6000);
   }
 }
 

@@ -45,7 +45,6 @@ struct SickNode : testing::Test {
         return true;
       });
       AddNode(topology, "000000000000000" + std::to_string(i + 1), nodes.back().address(), i);
-      topology.mutable_nodes()->rbegin()->mutable_facts()->set_version("0.7.0");
     }
     for (FakeKv& node : nodes) node.SetTopology(topology);
     Client client =

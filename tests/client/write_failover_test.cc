@@ -16,8 +16,7 @@ struct WriteFailover : testing::Test {
   static constexpr uint64_t kClusterMs = 1'000'000;
 
   // The first address is the only replica of every key.
-  Client Connect(const std::string& conflict, const std::vector<std::string>& addresses,
-                 const std::string& version = "0.6.0") {
+  Client Connect(const std::string& conflict, const std::vector<std::string>& addresses) {
     v1::Topology topology;
     topology.set_cluster_id(1);
     topology.set_layout_epoch(1);
@@ -28,7 +27,6 @@ struct WriteFailover : testing::Test {
     keyspace.set_conflict(conflict);
     for (size_t i = 0; i < addresses.size(); ++i) {
       AddNode(topology, "000000000000000" + std::to_string(i + 1), addresses[i], i);
-      topology.mutable_nodes()->rbegin()->mutable_facts()->set_version(version);
     }
     node.SetTopology(topology);
     return *Client::Connect({.endpoints = {addresses[0]}, .timeout = 1h, .connect_timeout = 1min});
@@ -67,12 +65,6 @@ TEST_F(WriteFailover, ALastWriteWinsRetryIsOrderedAfterTheFirstAttempt) {
   EXPECT_EQ(limit_ms / kClusterMs, 1U);
   EXPECT_EQ(sent.requests(1).put().timestamp_floor_ms(), limit_ms);
   EXPECT_GT(sent.requests(1).put().timestamp_limit_ms(), limit_ms);
-}
-
-TEST_F(WriteFailover, BesideAnOlderNodeItIsNotRetriedAfterASilence) {
-  FirstReply(v1::SessionReply());
-  Client client = Connect("last-write-wins", {node.address()}, "0.5.0");
-  EXPECT_EQ(client.Put("cart", "milk", {.timeout = 2s}).status().code(), absl::StatusCode::kDeadlineExceeded);
 }
 
 TEST_F(WriteFailover, ARefusedAttemptIsSentAgainWithAHigherLimit) {

@@ -15,7 +15,7 @@ namespace gyre::backup {
 namespace {
 
 constexpr uint64_t kBackupFormat = 3;
-// Nothing but an unknown format stops every prune of release 0.4. Format 4 is the encryption around a head.
+// Adds the calendar counts of the retention. Format 4 is the encryption around a head.
 constexpr uint64_t kCalendarFormat = 5;
 
 Json ReplicasJson(const std::optional<Replicas>& replicas) {

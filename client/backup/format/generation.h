@@ -56,7 +56,7 @@ struct Generation {
   uint64_t bytes = 0;                    // of its chunks, each counted once
   uint64_t added_bytes = 0;              // of those that its run has stored
   Retention retention;                   // for the repository, until a later generation has another
-  bool stops_old_prunes = false;         // release 0.4 refuses it; calendar counts and regions need this
+  bool stops_old_prunes = false;         // format 5, as of every new generation; otherwise format 3
   bool packed_apart = false;             // a pack has chunks of one keyspace only; false before 0.5
   std::optional<TrimLists> trimmed;      // set: a prune has taken keyspaces out of `keyspaces`
 

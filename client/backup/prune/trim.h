@@ -1,7 +1,7 @@
 // Takes keyspaces out of a generation, so that the last copy of a dropped keyspace keeps only its own rows.
 //
 // Only the head is replaced. The old head and the new one name the same manifest, and no pack or page is
-// rewritten. So the remaining keyspaces can be restored wherever this is killed, also by release 0.4.
+// rewritten. So the remaining keyspaces can be restored wherever this is killed.
 #pragma once
 
 #include "client/backup/repository/repository.h"

@@ -17,7 +17,6 @@
 #include "client/backup/restore/table_plan.h"
 #include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
-#include "ring/features.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::backup {
@@ -50,7 +49,6 @@ class Restoring {
   absl::Status AwaitRegions(const Client& client) const;
   absl::Status Explained(const absl::Status& status) const;
   absl::Status FinishTables(LiveCatalog& catalog, const ClusterClock& clock, bool has_all_rows);
-  RestoreWriter::Mode ChooseMode(const ClusterInfo& cluster) const;
   Generation with_empty_keyspaces() const;
 
   ObjectStore& store_;
@@ -274,19 +272,6 @@ absl::Status Restoring::Verify(const ClusterInfo& cluster) {
   return totals.ok() ? verifier.Flush() : totals.status();
 }
 
-RestoreWriter::Mode Restoring::ChooseMode(const ClusterInfo& cluster) const {
-  if (options_.overwrite) return RestoreWriter::Mode::kOverwrite;
-  for (const NodeStatus& node : cluster.nodes) {
-    if (node.given_up || !Predates(feature::kYieldingRestore, node.version)) continue;
-    if (!std::ranges::all_of(manifest_.generation.keyspaces, &SavedKeyspace::linearizable))
-      options_.warn("node " + node.id + " runs " + node.version +
-                    ", so this restore may replace a write that an application makes at the same moment. " +
-                    std::string(feature::kYieldingRestore.advice));
-    return RestoreWriter::Mode::kKeepIfSeen;
-  }
-  return RestoreWriter::Mode::kKeep;
-}
-
 // Everything that can refuse the restore comes here, before anything is written. Returns where to begin.
 absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
                                          const std::optional<Place>& interrupted) {
@@ -331,10 +316,10 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client, Bookma
   const auto show = [&] {
     options_.progress(options_.dry_run ? "comparing" : "writing", rows.rows_read(), totals_.rows);
   };
-  const absl::StatusOr<CountsByKeyspace> counts =
-      WriteRows({options_, client, *clock, tables_.rows, bookmark, result_.resumed,
-                 manifest_.generation.made_at_ms, show, ChooseMode(cluster)},
-                rows, place_.emplace(*std::move(place)));
+  const absl::StatusOr<CountsByKeyspace> counts = WriteRows(
+      {options_, client, *clock, tables_.rows, bookmark, result_.resumed, manifest_.generation.made_at_ms,
+       show, options_.overwrite ? RestoreWriter::Mode::kOverwrite : RestoreWriter::Mode::kKeep},
+      rows, place_.emplace(*std::move(place)));
   if (counts.ok()) result_.counts = *counts;
   absl::Status status = counts.status();
   if (options_.dry_run) return status;

@@ -7,6 +7,7 @@
 #include <random>
 #include <utility>
 
+#include "client/calls/internal_put.h"
 #include "storage/format/context_codec.h"
 
 namespace gyre::backup {
@@ -95,20 +96,20 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job) {
                      .context = job->context,
                      .expires_at_ms = what.expires_at_ms,
                      .write_id = what.write_id,
-                     .may_have_been_sent = job->key.begun || (job->may_be_stored && job->failures > 0),
-                     .beyond_partition_limit = true};
+                     .may_have_been_sent = job->key.begun || (job->may_be_stored && job->failures > 0)};
   if (job->key.linearizable_version != 0) {  // the read has told what an interrupted attempt did
     options.write_id.clear();
     options.may_have_been_sent = false;
-    options.version_above = job->key.linearizable_version;
   } else if (ModeOf(job->key) == Mode::kKeep) {
     options.context = kRestoreContext;
   } else if (job->puts.front() > 0) {
     // A coordinator whose clock is behind may lack the sibling before. For a retry it reads a quorum first.
     options.may_have_been_sent = true;
   }
-  client_.AsyncPut(job->key.key, what.bytes, options,
-                   [this, job](const absl::StatusOr<PutResult>& put) { AfterPut(job, put); });
+  const InternalPut internal = {.beyond_partition_limit = true,
+                                .version_above = job->key.linearizable_version};
+  internal.Start(client_, job->key.key, what.bytes, options,
+                 [this, job](const absl::StatusOr<PutResult>& put) { AfterPut(job, put); });
 }
 
 void RestoreWriter::AfterPut(const std::shared_ptr<Job>& job, const absl::StatusOr<PutResult>& put) {

@@ -48,8 +48,7 @@ class RestoreWriter {
 
   // What becomes of a key that the cluster has.
   enum class Mode : uint8_t {
-    kKeep,        // It stays, even if it is written during the restore. The nodes see to that.
-    kKeepIfSeen,  // For nodes of 0.4: it stays if the read before the put shows it.
+    kKeep,  // It stays, even if it is written during the restore. The nodes see to that.
     kOverwrite,
   };
 

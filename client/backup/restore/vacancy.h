@@ -30,7 +30,7 @@ class Vacancy {
                                              uint64_t token, const std::string& key);
 
  private:
-  // Nodes of 0.4 do not keep a key that a client writes after the look. So a look is good for a short time.
+  // A client may write a key after the look, so a look is good for only a short time.
   static constexpr std::chrono::milliseconds kGoodFor{100};
   // A look that has saved fewer gets is not repeated before its time is over.
   static constexpr uint64_t kWorthKeys = 64;

@@ -10,7 +10,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <random>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
@@ -227,10 +226,6 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenDirectory(const std::string& pa
   if (root.get() < 0 && errno == ENOTDIR) return absl::FailedPreconditionError(path + " is not a directory");
   if (root.get() < 0) return FailedAtRoot("open", path);
   if (made) fsync(Fd(openat(root.get(), "..", kAsFolder)).get());  // where the parent may be read
-  if (flock(root.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    return absl::FailedPreconditionError(path +
-                                         " is in use by another backup or restore; wait until that is over");
-  }
   return std::make_unique<DirectoryStore>(path, std::move(root));
 }
 

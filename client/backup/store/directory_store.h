@@ -10,8 +10,7 @@
 
 namespace gyre::backup {
 
-// `create`: it is made if it is missing; its parent must exist. FAILED_PRECONDITION while the gyre of 0.3
-// works in it. That one is kept out for as long as the store lives.
+// `create`: it is made if it is missing; its parent must exist.
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenDirectory(const std::string& path, bool create);
 
 }  // namespace gyre::backup

@@ -114,7 +114,7 @@ class NodeFetch {
   FetchedNode result_ = {.filling = head_.filling,
                          .manifest = {.id = head_.node,
                                       .stable_cut = head_.stable_cut,
-                                      .cut_of_all = head_.cut_of_all.value_or(UINT64_MAX),
+                                      .cut_of_all = head_.cut_of_all,
                                       .complete = head_.complete},
                          .keyspaces = head_.keyspaces};
   std::vector<ChunkIndex::Id> marked_;

@@ -6,7 +6,6 @@
 #include <cassert>
 
 #include "client/backup/take/coverage.h"
-#include "ring/features.h"
 
 namespace gyre::backup {
 namespace {
@@ -15,12 +14,6 @@ constexpr std::chrono::minutes kRestartWithin{5};
 constexpr int kHoldTries = 3;
 constexpr absl::Duration kHoldAgainWithin = absl::Hours(1);  // later, too much would have to be fetched again
 constexpr int kRenewalsMax = 10;
-
-bool CanHold(const Moment& moment) {
-  return moment.wants_hold && std::ranges::none_of(moment.cluster.nodes, [&](const NodeStatus& node) {
-           return moment.nodes.contains(node.id) && Predates(feature::kBackupHold, node.version);
-         });
-}
 
 absl::StatusOr<Moment> NewMoment(const ClusterInfo& cluster, const TakeOptions& options) {
   const bool linearizable =
@@ -166,7 +159,7 @@ SnapshotRounds::Step SnapshotRounds::OnConnected(absl::Time now,
   attempt_.streams -= failures.size();
   if (!attempt_.only_broken) next.begun = now;
   state_ = State::kBeginning;
-  return Begin{.hold = !attempt_.only_broken && CanHold(next)};
+  return Begin{.hold = !attempt_.only_broken && next.wants_hold};
 }
 
 SnapshotRounds::Step SnapshotRounds::OnBegun(absl::Time now, const absl::StatusOr<bool>& held,
@@ -185,7 +178,7 @@ SnapshotRounds::Step SnapshotRounds::OnBegun(absl::Time now, const absl::StatusO
   }
   later_.clear();
   drained_.clear();
-  if (moment_.held || !CanHold(moment_) || ++round_.holds == kHoldTries) return End(absl::OkStatus());
+  if (moment_.held || !moment_.wants_hold || ++round_.holds == kHoldTries) return End(absl::OkStatus());
   moment_.nodes.clear();  // the next step closes their streams, so none of these snapshots can be kept
   round_.busy_deadline = absl::InfiniteFuture();
   return NewAttempt(now, kBetweenAttempts);

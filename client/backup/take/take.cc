@@ -81,20 +81,6 @@ void SetRetention(const History& history, const RetentionChange& change, Generat
   }
 }
 
-// Release 0.4 knows no calendar counts, and would apply the newest retention to former owners, too.
-bool OldPrunesWouldErase(const History& history, const Generation& next) {
-  return next.retention.has_calendar() ||
-         std::ranges::any_of(RetentionsByCluster(history.generations), [&](const auto& each) {
-           return each.first != next.cluster_id && LongerOf(each.second, next.retention) != next.retention;
-         });
-}
-
-// Whether release 0.4 has written to the repository, and can still use it.
-bool ServesOldRelease(const History& history) {
-  return !std::ranges::all_of(history.generations, &Generation::packed_apart) &&
-         std::ranges::none_of(history.generations, &Generation::stops_old_prunes);
-}
-
 std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>& nodes,
                                        const std::vector<std::string>& missing_writes) {
   std::map<uint32_t, std::vector<const KeyspaceInfo*>> told;
@@ -137,7 +123,6 @@ class Taking {
  private:
   absl::Status Prepare(const ClusterInfo& cluster);
   absl::Status Fetch(SnapshotRounds& snapshots);
-  void NoteRegions(const ClusterInfo& cluster);
   absl::Status Finish(const SnapshotRounds& snapshots, const Lease& lease);
 
   ObjectStore& store_;
@@ -148,7 +133,6 @@ class Taking {
   ChunkIndex index_;
   std::map<std::string, FetchedNode> nodes_;  // by id
   PackList written_;
-  bool serves_old_release_ = false;
   bool met_damage_ = false;
   std::optional<uint64_t> nonempty_previous_;  // The number of the previous generation, if it has keys.
   TakeResult result_;
@@ -182,14 +166,8 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
     nonempty_previous_ = latest->number;
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
   generation.packed_apart = true;
+  generation.stops_old_prunes = true;
   SetRetention(*history, options_.retention, generation, result_.warnings);
-  generation.stops_old_prunes = OldPrunesWouldErase(*history, generation);
-  serves_old_release_ = ServesOldRelease(*history);
-  if (generation.stops_old_prunes && serves_old_release_) {
-    result_.warnings.emplace_back(
-        "this repository now needs gyre 0.5 or later, because a prune by 0.4 would remove generations that "
-        "have to stay");
-  }
   const absl::StatusOr<uint64_t> damaged = AddEarlierChunks(
       store_, *history, {generation.chunk_rows, options_.verify, options_.progress, generation.retention},
       index_);
@@ -230,18 +208,6 @@ absl::Status Taking::Fetch(SnapshotRounds& snapshots) {
   }
 }
 
-// Release 0.4 would ignore the copies, and restore into one region without a word. With one region `n` says
-// all.
-void Taking::NoteRegions(const ClusterInfo& cluster) {
-  Generation& generation = manifest_.generation;
-  if (cluster.regions.size() <= 1) {
-    for (SavedKeyspace& keyspace : generation.keyspaces) keyspace.copies.clear();
-  } else if (!std::exchange(generation.stops_old_prunes, true) && serves_old_release_) {
-    result_.warnings.emplace_back(
-        "this repository now needs gyre 0.5 or later, because 0.4 knows no regions");
-  }
-}
-
 absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease) {
   const Moment& moment = snapshots.moment();
   std::set<std::string> lossy;
@@ -252,7 +218,9 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
   Generation& generation = manifest_.generation;
   generation.held = moment.held;
   generation.keyspaces = KeyspacesOf(nodes_, missing_writes);
-  NoteRegions(moment.cluster);
+  if (moment.cluster.regions.size() <= 1) {  // `n` then says it all
+    for (SavedKeyspace& keyspace : generation.keyspaces) keyspace.copies.clear();
+  }
   generation.left_out = {moment.left_out.begin(), moment.left_out.end()};
   for (const auto& [pack, bytes] : written_) generation.added_bytes += bytes;
   for (auto& [id, node] : nodes_) {

@@ -63,7 +63,7 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
                        "gyre node verify");
   }
   if (taken.wanted_hold && !taken.generation.held)
-    warnings.emplace_back("this backup is not point-in-time: a member was slow, was restarted, or runs 0.3");
+    warnings.emplace_back("this backup is not point-in-time: a member was slow, or was restarted");
   if (taken.previous_ms && !backup::MayFollow(*taken.previous_ms, taken.generation.made_at_ms)) {
     warnings.push_back(
         "the cluster dates this backup " + backup::TimeText(taken.generation.made_at_ms) +

@@ -104,9 +104,7 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
   if (!result.trimmed.empty())
     session.PrintWrapped((dry_run ? "would trim " : "trimmed ") + GenerationsText(result.trimmed) +
                          ": only dropped keyspaces remain");
-  if (result.freed_bytes > 0)
-    session.Print("freed " +
-                  (session.terminal ? HumanBytes(result.freed_bytes) : DecimalBytes(result.freed_bytes)));
+  if (result.freed_bytes > 0) session.Print("freed " + HumanBytes(result.freed_bytes));
   if (!result.blocked && !result.postponed.empty())
     session.PrintWrapped("unused files stay until a later prune: " + result.postponed);
 }

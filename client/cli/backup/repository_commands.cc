@@ -57,7 +57,7 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool te
   constexpr size_t kNamesShown = 4;
   const auto known = [&](const std::string& text) { return generation.is_old() ? "-" : text; };
   const auto count = [&](uint64_t keys) { return known(terminal ? HumanCount(keys) : std::to_string(keys)); };
-  const auto size = [&](uint64_t bytes) { return known(terminal ? HumanBytes(bytes) : DecimalBytes(bytes)); };
+  const auto size = [&](uint64_t bytes) { return known(HumanBytes(bytes)); };
   const size_t first = rows.size();
   rows.push_back({std::to_string(generation.number), backup::TimeText(generation.made_at_ms),
                   count(generation.keys()), size(generation.bytes), size(generation.added_bytes),

@@ -61,10 +61,7 @@ std::optional<uint64_t> ParseKeepFor(std::string_view text) {
 }
 
 std::string RetentionText(const backup::Retention& retention) {
-  constexpr uint64_t kDayMs = 86'400'000;
-  const std::string age = retention.age_ms % kDayMs == 0
-                              ? absl::StrCat(retention.age_ms / kDayMs, "d")
-                              : DurationText(static_cast<double>(retention.age_ms) / 1000);
+  const std::string age = HumanDuration(retention.age_ms);
   std::string text = absl::StrCat("a prune keeps the newest ", retention.count, " (--keep), ");
   for (const CalendarCount& each : kCalendarCounts) {
     if (const uint64_t count = retention.*each.count; count > 0)

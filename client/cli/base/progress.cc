@@ -2,6 +2,7 @@
 #include "client/cli/base/progress.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <cstdlib>
 #include <string_view>
@@ -51,9 +52,13 @@ std::string ProgressText(const std::string& doing, uint64_t done, uint64_t total
   return "[" + bar + "] " + std::to_string(part * 100 / total) + "%  " + doing;
 }
 
+std::string EstimateText(double seconds) {
+  return seconds > 0 ? HumanDuration(1000 * static_cast<uint64_t>(std::ceil(seconds))) : "0s";
+}
+
 std::string TimeLeftText(std::chrono::duration<double> spent, uint64_t done, uint64_t left) {
   if (spent < std::chrono::seconds(1) || done == 0 || left == 0) return "";
-  return ", " + DurationText(spent.count() * static_cast<double>(left) / static_cast<double>(done)) + " left";
+  return ", " + EstimateText(spent.count() * static_cast<double>(left) / static_cast<double>(done)) + " left";
 }
 
 }  // namespace gyre::cli

@@ -36,6 +36,8 @@ class ProgressLine {
 
 // "[=====>    ] 52%  doing" with `total`, else "doing 1234".
 std::string ProgressText(const std::string& doing, uint64_t done, uint64_t total);
+// A duration that is rounded up to whole seconds, as "3m20s".
+std::string EstimateText(double seconds);
 // ", 3m20s left", at the rate so far. Empty in the first second, and where nothing is done or left.
 std::string TimeLeftText(std::chrono::duration<double> spent, uint64_t done, uint64_t left);
 

@@ -37,7 +37,7 @@ struct Session {
   std::string keyspace;
   bool has_keyspace_option = false;  // The command line has -k, perhaps with "default".
   std::chrono::milliseconds timeout{5000};
-  // For calls that read many rows. A node of 0.2 would treat a deadline of a day or more as missing.
+  // For calls that read many rows.
   std::chrono::milliseconds long_timeout = std::chrono::hours(12);
   std::optional<TlsFiles> tls;
   // The options of the command line that chose the cluster, quoted for a shell, each after a space.

@@ -10,7 +10,6 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
-#include "ring/features.h"
 
 namespace gyre::cli {
 namespace {
@@ -22,11 +21,6 @@ struct AcceptDamageFlags {
 
 // Only spares the operator a needless question. The node itself has the last word.
 absl::Status CheckHasDamageToAccept(const NodeStatus& node) {
-  if (Predates(feature::kAcceptDamage, node.version)) {
-    return absl::FailedPreconditionError("nothing was changed, because node " + node.id + " runs " +
-                                         node.version + ". Upgrade it to " +
-                                         FirstVersionAt(feature::kAcceptDamage.since) + " first");
-  }
   if (node.damaged) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "node " + node.id +

@@ -8,6 +8,7 @@
 
 #include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
+#include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/advice.h"
@@ -133,7 +134,7 @@ void PrintMovesForPipe(const Session& session, const AllMoves& all) {
   for (const auto& [ends, link] : LinksOf(all)) {
     rows.push_back({ends.first, ends.second, of(link.ranges_done, link.ranges),
                     of(link.keys_done, link.keys_total), std::to_string(link.bytes_done),
-                    link.eta_known ? DurationText(link.eta_seconds) : "-", link.state});
+                    link.eta_known ? EstimateText(link.eta_seconds) : "-", link.state});
   }
   if (rows.size() > 1) session.Print(rows);
 }
@@ -171,7 +172,7 @@ void PrintMovesForTerminal(const Session& session, const AllMoves& all) {
     links.rows.push_back({has_source ? session.labels.Label(ends.first) : "other replicas",
                           session.labels.Label(ends.second), of(link.ranges_done, link.ranges),
                           of(link.keys_done, link.keys_total), HumanBytes(link.bytes_done),
-                          link.eta_known ? DurationText(link.eta_seconds) : "-", link.state});
+                          link.eta_known ? EstimateText(link.eta_seconds) : "-", link.state});
   }
   if (links.rows.empty()) return;
   session.Say("");

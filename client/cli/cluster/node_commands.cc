@@ -150,9 +150,7 @@ void CompactNodes(Session& session, const NodeFlags& flags) {
       now = admin.NodeCompact(/*start=*/false);
     }
     if (!now.ok()) {
-      const std::string why = absl::IsUnimplemented(now.status())
-                                  ? "it runs " + node.version + "; upgrade it to 0.3.0 first"
-                                  : std::string(now.status().message());
+      const std::string why(now.status().message());
       session.Fail(absl::Status(now.status().code(), "node " + node.id + " is not compacted: " + why),
                    Effect::kRead);
       continue;

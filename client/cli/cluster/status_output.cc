@@ -43,22 +43,6 @@ std::string StateText(const ClusterInfo& info, const NodeStatus& node) {
   return text;
 }
 
-void PrintDamage(const Session& session, const NodeStatus& node) {
-  const std::string who = "node " + node.id;
-  if (node.damaged) {
-    session.Print(who + " is damaged: " + node.damage + "\n  " +
-                  (node.rebuild_obstacle.empty()
-                       ? "it prepares to rebuild its store"
-                       : "its store is not rebuilt yet, because " + node.rebuild_obstacle));
-  } else if (node.damage_met > 0) {
-    session.Print(who + " found damage, and has rebuilt its store: replace the disk if that happens again");
-  }
-  if (node.rows_healed > 0) {
-    session.Print(who + " lacked rows without an error, and got " + std::to_string(node.rows_healed) +
-                  " back from other replicas: see its log");
-  }
-}
-
 // The day, in UTC.
 std::string ScrubbedText(const NodeStatus& node) {
   if (node.scrubbed_ms == 0) return "-";
@@ -93,19 +77,6 @@ void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
     if (regions) rows.back().emplace_back(RegionOrDefault(node.region));
   }
   session.Print(rows);
-  for (const NodeStatus& node : info.nodes) {
-    if (node.given_up) {
-      session.Print("node " + node.id + " was given up: it never joins again");
-      continue;
-    }
-    PrintDamage(session, node);
-    if (!node.refuses_writes.empty())
-      session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
-    if (node.closed)
-      session.Print(
-          "node " + node.id +
-          " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
-  }
   for (const Leaver& leaver : info.leavers) session.Print(LeaverText(leaver));
   session.Print("last complete backup: " +
                 (info.last_backup_ms == 0 ? "none" : backup::TimeText(info.last_backup_ms)));

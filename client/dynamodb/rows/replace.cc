@@ -22,7 +22,6 @@ Task<Written> PutRow(Cluster& cluster, const ItemPlace& place, const Replacement
                      std::optional<uint64_t> if_version) {
   const Row& row = plan.row;
   PutOptions options = {.keyspace = place.table->keyspace(),
-                        .beyond_partition_limit = plan.beyond_partition_limit,
                         .if_version = if_version,
                         .not_after_ms = place.table->write_deadline_ms()};
   if (row.lock) {
@@ -34,7 +33,8 @@ Task<Written> PutRow(Cluster& cluster, const ItemPlace& place, const Replacement
   } else {
     return WriteKey(cluster, place.row_key, std::nullopt, std::move(options));
   }
-  return WriteKey(cluster, place.row_key, EncodeRow(row), std::move(options));
+  return WriteKey(cluster, place.row_key, EncodeRow(row), std::move(options),
+                  {.beyond_partition_limit = plan.beyond_partition_limit});
 }
 
 // For the put of a slot or a lock. The cluster's own words would leave the client wondering why its item has
@@ -164,10 +164,9 @@ Task<bool> StaysAbsent(Cluster& cluster, const ItemPlace& place) {
 
 Task<> PutEntry(Cluster& cluster, const IndexEntry& entry, const std::string& row_key, uint64_t expires_at_ms,
                 bool beyond_partition_limit) {
-  const PutOptions options = {.keyspace = entry.keyspace,
-                              .expires_at_ms = ExpiryOfEntry(expires_at_ms),
-                              .beyond_partition_limit = beyond_partition_limit};
-  const Written put = co_await WriteKey(cluster, entry.key, row_key, options);
+  const PutOptions options = {.keyspace = entry.keyspace, .expires_at_ms = ExpiryOfEntry(expires_at_ms)};
+  const InternalPut internal = {.beyond_partition_limit = beyond_partition_limit};
+  const Written put = co_await WriteKey(cluster, entry.key, row_key, options, internal);
   if (!put.ok()) throw ErrorOf(put.status);
 }
 

@@ -25,9 +25,9 @@ Task<Written> PutSlot(Cluster& cluster, const FoundSlot& found, uint64_t not_aft
   return WriteKey(cluster, SlotKeyOf(found.name), EncodeSlot(*found.slot),
                   {.keyspace = kStreamsKeyspace,
                    .expires_at_ms = found.slot->made_ms + kSlotLifeMs,
-                   .beyond_partition_limit = true,  // a block is bounded, and must be able to fill
                    .if_version = found.version,
-                   .not_after_ms = not_after_ms});
+                   .not_after_ms = not_after_ms},
+                  {.beyond_partition_limit = true});  // a block is bounded, and must be able to fill
 }
 
 Task<Written> DecideSlot(Cluster& cluster, FoundSlot found, Slot::State state) {

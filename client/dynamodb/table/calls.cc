@@ -6,13 +6,13 @@
 namespace gyre::dynamodb {
 
 Task<Written> WriteKey(Cluster& cluster, std::string key, std::optional<std::string> value,
-                       PutOptions options) {
+                       PutOptions options, InternalPut internal) {
   Awaited<Written> written;
   const auto take = [done = written.Callback()](const auto& result) {
     done({result.status(), result.ok() ? result->version : 0});
   };
   if (value) {
-    cluster.client.AsyncPut(std::move(key), *std::move(value), options, take);
+    internal.Start(cluster.client, std::move(key), *std::move(value), options, take);
   } else {
     cluster.client.AsyncDelete(std::move(key),
                                {.keyspace = std::move(options.keyspace),
@@ -56,7 +56,7 @@ uint64_t TimeOf(const GetResult& row) {
   if (row.now_ms != 0) return row.now_ms;
   throw Error(Error::Kind::kUnavailable,
               "the cluster does not report its time; nothing was changed. A node has just started, or the "
-              "clocks of the nodes disagree, or a node runs 0.2");
+              "clocks of the nodes disagree");
 }
 
 }  // namespace gyre::dynamodb

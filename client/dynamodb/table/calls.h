@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "client/calls/internal_put.h"
 #include "client/dynamodb/table/cluster.h"
 
 namespace gyre::dynamodb {
@@ -21,7 +22,7 @@ struct Written {
 
 // Puts `value`, or deletes the key if there is none.
 Task<Written> WriteKey(Cluster& cluster, std::string key, std::optional<std::string> value,
-                       PutOptions options);
+                       PutOptions options, InternalPut internal = {});
 Task<GetResult> GetKey(Cluster& cluster, std::string keyspace, std::string key);
 // One page each.
 Task<absl::StatusOr<ScanPage>> ScanKeys(Cluster& cluster, ScanOptions options, std::string cursor);

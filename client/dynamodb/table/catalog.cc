@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "client/calls/internal_put.h"
 #include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
@@ -162,11 +163,10 @@ std::optional<Table> Catalog::Change(const std::string& name,
     std::string encoded = table ? EncodeTable(*table) : "";
     if (encoded == (row.found() ? row.values.front().bytes : "")) return table;
     // These changes must work on full disks, because they are how a user frees space.
-    const PutOptions put = {.keyspace = kCatalogKeyspace,
-                            .if_version = row.version(),
-                            .counts_as_delete = was_deleting || (table && table->deletes_something())};
+    const InternalPut internal = {.counts_as_delete = was_deleting || (table && table->deletes_something())};
+    const PutOptions put = {.keyspace = kCatalogKeyspace, .if_version = row.version()};
     const absl::Status status =
-        table ? cluster_.client.Put(key, std::move(encoded), put).status()
+        table ? internal.Run(cluster_.client, key, std::move(encoded), put).status()
               : cluster_.client.Delete(key, {.keyspace = kCatalogKeyspace, .if_version = row.version()})
                     .status();
     Forget(name);

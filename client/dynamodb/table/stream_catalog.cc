@@ -86,10 +86,10 @@ Task<GetResult> StreamCatalog::Get(const std::string& id) {
 }
 
 Task<> StreamCatalog::Put(const Stream& stream, uint64_t if_version) {
-  const PutOptions options = {
-      .keyspace = kCatalogKeyspace, .if_version = if_version, .counts_as_delete = stream.closes_at_ms != 0};
+  const PutOptions options = {.keyspace = kCatalogKeyspace, .if_version = if_version};
+  const InternalPut internal = {.counts_as_delete = stream.closes_at_ms != 0};
   const Written put =
-      co_await WriteKey(cluster_, kStreamsPartition + stream.id, EncodeStream(stream), options);
+      co_await WriteKey(cluster_, kStreamsPartition + stream.id, EncodeStream(stream), options, internal);
   if (!put.ok() && !put.outbid()) throw ErrorOf(put.status);
 }
 

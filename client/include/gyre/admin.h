@@ -54,9 +54,8 @@ struct NodeStatus {
   /// and counts as a replica that is down.
   bool given_up = false;
   bool layout_vote_lost = false;  ///< it lost its store, and may not vote on the next layout yet
-  uint64_t occupied_bytes = 0;    ///< size of its data directory, logs included; 0 before release 0.3
-  /// Its store is damaged, and has not been rebuilt yet. Nodes before 0.4 report nothing about damage, healed
-  /// rows, scrubs or broken links.
+  uint64_t occupied_bytes = 0;    ///< size of its data directory, logs included
+  /// Its store is damaged, and has not been rebuilt yet.
   bool damaged = false;
   std::string damage = {};            ///< describes the first damage that was found
   std::string rebuild_obstacle = {};  ///< why the rebuild waits; empty: it does not
@@ -67,14 +66,14 @@ struct NodeStatus {
   uint64_t scrubbed_ms = 0;
   std::vector<std::string> cut_from = {};  ///< ids of up to 16 members that run, but have no link with it
   /// The node's setting `node.name`, by default the name of its host. Several nodes may have the same name.
-  /// Empty if it is not known, as when this node or the asked one runs 0.4.
+  /// Empty if it is not known.
   std::string name = {};
   std::string region = {};  ///< empty in a cluster without regions, unless a new node brings one
   /// Who holds a claim to stop it (AdminClient::ClaimStop). For a node that is down, who held it then.
   std::string stop_claimed_by = {};
   std::map<std::string, uint64_t> hints_for = {};  ///< `hints_held`, by the id of the node that lacks them
   /// Nodes with equal texts run on one machine. It is the setting `node.machine`, or "boot:" and a hash of
-  /// the kernel's boot id. Empty if it is not known, as when this node or the asked one runs 0.4.
+  /// the kernel's boot id. Empty if it is not known.
   std::string machine = {};
 };
 /// A keyspace and its rules.
@@ -120,7 +119,7 @@ struct Leaver {
   /// Other nodes have all its data, so you may stop it and delete its data directory.
   bool handed_over = false;
   /// Records that the members did not accept, because they predate the last garbage collection. They were
-  /// replaced or deleted meanwhile, or are lost. It counts from the node's last start; 0 before release 0.7.
+  /// replaced or deleted meanwhile, or are lost. It counts from the node's last start.
   uint64_t refused_records = 0;
 };
 /// One step of recovery from a permanent failure. Take it only if the nodes that are down will not come back.
@@ -152,8 +151,7 @@ struct ClusterInfo {
   std::vector<Advice> advice = {};  ///< recovery steps, in the order in which to take them
   /// When the last complete backup was taken, in milliseconds since 1970; 0: none is known.
   uint64_t last_backup_ms = 0;
-  /// While data moves, the members of the layout that it moves from: their ids, zones, weights and tokens. A
-  /// node before 0.4.0 does not report them.
+  /// While data moves, the members of the layout that it moves from: their ids, zones, weights and tokens.
   std::vector<NodeStatus> other_ring = {};
   std::map<std::string, uint32_t> other_n = {};  ///< each keyspace's N in the layout of `other_ring`
   std::vector<std::string> regions = {};         ///< oldest first; empty if the cluster has not named any
@@ -312,7 +310,7 @@ class GYRE_EXPORT AdminClient {
   /// How many keyspaces Keyspaces leaves out for lack of permission. They count towards the cluster's limit,
   /// too.
   absl::StatusOr<uint32_t> HiddenKeyspaces();
-  /// The cluster's time, in milliseconds since 1970. A node of 0.4 returns its own clock, and an older one 0.
+  /// The cluster's time, in milliseconds since 1970.
   absl::StatusOr<uint64_t> NowMs();
   /// Which nodes hold a key.
   absl::StatusOr<Location> Locate(const std::string& keyspace, const std::string& key);
@@ -340,12 +338,11 @@ class GYRE_EXPORT AdminClient {
   /// Declares `nodes` (ids, or unique prefixes of ids) dead for good. The members refuse them from then on,
   /// and nothing waits for them any more. Needs a majority of the voters. With kApply it blocks for up to 15
   /// seconds, also where the timeout is shorter. To repeat it changes nothing. FAILED_PRECONDITION: one of
-  /// them is up, no majority would be left, or a member still runs 0.2 or older. UNKNOWN, DEADLINE_EXCEEDED:
-  /// it may yet take effect.
+  /// them is up, or no majority would be left. UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> GiveUp(const std::vector<std::string>& nodes, Deciding deciding);
   /// For a lost majority: the nodes in `keep` go on as the only voters, under a new cluster id, and all other
   /// members are declared dead. The answering node must be one of `keep`. Blocks as long as GiveUp.
-  /// FAILED_PRECONDITION: a kept node is down, a member that is up is not kept, or one runs 0.2 or older.
+  /// FAILED_PRECONDITION: a kept node is down, or a member that is up is not kept.
   /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> TakeOver(const std::vector<std::string>& keep, Deciding deciding);
 
@@ -371,8 +368,7 @@ class GYRE_EXPORT AdminClient {
   /// Claims the node's stop, if every key keeps its quorum without it and without the nodes whose stops are
   /// claimed already. The claim ends with the node's process, or when its time is up. Blocks for up to four
   /// seconds, also where the timeout is shorter. FAILED_PRECONDITION: the node must not stop now. ABORTED: it
-  /// met another claim or a new layout, so ask again. NOT_FOUND: another node answered. UNIMPLEMENTED: a
-  /// member runs 0.4.
+  /// met another claim or a new layout, so ask again. NOT_FOUND: another node answered.
   absl::Status ClaimStop(const StopClaimOptions& claim);
   /// Ends the claim of `holder`, or any claim if that is empty. It also succeeds if there is none. `node` is
   /// the full id of the answering node.
@@ -387,14 +383,14 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<Verification> NodeVerify();
   /// With `start`, the node begins to rewrite its files without what was deleted or replaced. That goes on
   /// without the caller: ask again without `start` to see whether it has ended. Fails with the compaction's
-  /// error, with ABORTED if the node was restarted meanwhile, and with UNIMPLEMENTED before 0.3.0.
+  /// error, or with ABORTED if the node was restarted meanwhile.
   absl::StatusOr<Compaction> NodeCompact(bool start);
   /// The numbers that /metrics shows.
   absl::StatusOr<NodeCounters> NodeStats();
   /// Opens a stream of all the node's data, in chunks of `chunk_rows` rows on average (a power of two, 16 to
   /// 16,384). Not bound by the timeout.
   absl::StatusOr<std::unique_ptr<NodeBackup>> Backup(uint32_t chunk_rows);
-  /// Tells the node that a complete backup of this age was stored. UNIMPLEMENTED before 0.4.0.
+  /// Tells the node that a complete backup of this age was stored.
   absl::Status NoteBackup(std::chrono::milliseconds age);
 
  private:

@@ -58,8 +58,7 @@ GYRE_EXPORT bool OutcomeUnknown(const absl::Status& write_status);
 GYRE_EXPORT std::vector<std::string> NodesAsked(const absl::Status& status);
 
 /// How many replicas answered the last attempt of the failed call, and how many were needed. Returns nullopt
-/// if the call failed for another reason, or if the coordinator did not report the counts because it runs an
-/// old release or never answered.
+/// if the call failed for another reason, or if the coordinator never answered.
 GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status);
 
 /// Why the call with this status failed, if the node gave a reason.
@@ -70,8 +69,8 @@ GYRE_EXPORT Reason ReasonOf(const absl::Status& status);
 GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 
 /// The key's value just after a refused write. It is set for a failed condition with `tell_value_found`, and
-/// for an add that would have passed a bound. Returns nullopt for any other status, and if the node runs 0.2
-/// or was short of memory; then get the key.
+/// for an add that would have passed a bound. Returns nullopt for any other status, and if the node was short
+/// of memory; then get the key.
 ///
 /// The result has no values if the key is absent. Status::ToString prints the value, so log `message()`.
 GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
@@ -108,6 +107,7 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// - INVALID_ARGUMENT: the request is wrong, or its keyspace does not exist; nothing changed.
 /// - RESOURCE_EXHAUSTED: a limit of the client or the server was reached; nothing changed.
 /// - UNAVAILABLE: no node, or too few replicas, could be reached; nothing changed.
+/// - FAILED_PRECONDITION: the nodes are older than the release before this SDK's; nothing changed.
 /// - ABORTED: a condition does not hold; nothing changed. See VersionFound and ValueFound.
 /// - CANCELLED: by a stop token, or the client was destroyed. Nothing changed, except that DeleteRange may
 ///   have deleted some keys.
@@ -192,7 +192,7 @@ class GYRE_EXPORT Client {
   /// and the write are retried like any get and put. If the write's outcome stays unknown, the update does
   /// not start over, because that could apply the change twice. The value keeps its expiry, unless `options`
   /// or the keyspace give a ttl. `resolve` runs on the calling thread, and may make other calls. If it
-  /// throws, nothing is written. On a popular key, set UpdateOptions::retry_at_sibling_limit.
+  /// throws, nothing is written. It runs again if the key had too many siblings to take the write.
   ///
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
   /// again, until the timeout; then ABORTED. So `resolve` must not carry results over from an earlier call.
@@ -207,7 +207,6 @@ class GYRE_EXPORT Client {
   /// - UNAVAILABLE, DEADLINE_EXCEEDED: no node answered at its start, for about the client's timeout.
   /// - INVALID_ARGUMENT: the options are wrong, or the keyspace does not exist or was dropped.
   /// - PERMISSION_DENIED, UNAUTHENTICATED: it needs the permissions to scan and to read, all the time.
-  /// - FAILED_PRECONDITION: a node runs a release before 0.4.
   /// - RESOURCE_EXHAUSTED: a node has too many watchers, or this one keeps falling behind the writes.
   absl::Status Watch(const WatchOptions& options, const std::function<bool(const WatchEvent&)>& take);
 
@@ -271,6 +270,7 @@ class GYRE_EXPORT Client {
   static void Together(const std::function<void()>& start_calls);
 
  private:
+  friend struct InternalPut;
   friend class Lock;
   friend class WatchedMap;
   struct Handle;  ///< shuts the connection down when the last client goes

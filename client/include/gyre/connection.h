@@ -28,7 +28,7 @@ using TimePoint = std::chrono::steady_clock::time_point;
 /// A node as the connection knows it. Small numbers, given in the order in which addresses become known.
 using PeerId = uint32_t;
 
-/// A put or an add, as it is sent to a node. PutOptions explains most fields.
+/// A put or an add, as it is sent to a node. PutOptions explains most fields, and kv.proto the others.
 struct PutRequest {
   std::string keyspace = {};
   std::string key = {};
@@ -93,7 +93,7 @@ struct ScanRequest {
     bool reverse = false;
   };
   std::optional<Range> range = {};
-  bool mark_unsettled = false;
+  bool mark_unsettled = false;  ///< a row that may not be committed comes without values, to be read again
   std::string after_key = {};
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;

@@ -74,34 +74,22 @@ struct PutOptions {
   std::string write_id = {};
   bool may_have_been_sent = false;  ///< an earlier process may have sent this put; see write_id
   std::optional<std::chrono::milliseconds> timeout = {};
-  bool beyond_partition_limit = false;  ///< accept a new key even if its partition is full; for restores
   /// Put only if the key does not exist; otherwise fail with ABORTED. Needs a linearizable keyspace, where
   /// `if_version` and `context` are conditions, too. Set at most one of the three.
   bool if_absent = false;
   std::optional<uint64_t> if_version = {};  ///< put only if the key has this version; 0: only if it is absent
-  /// Makes the new version greater than this, so that versions keep rising after a restore into another
-  /// cluster.
-  uint64_t version_above = 0;
   /// A time at or before the put's first attempt, in milliseconds since 1970; see write_id. Used with
   /// `may_have_been_sent`.
   uint64_t first_sent_at_ms = 0;
   /// Keeps the expiry of the current value; with siblings, the latest expiry. If the key has no value, the
-  /// other options and the keyspace decide. Outside linearizable keyspaces it costs a read. Needs 0.3 on all
-  /// nodes.
+  /// other options and the keyspace decide. Outside linearizable keyspaces it costs a read.
   bool keep_expiry = false;
-  /// The expiry time to use if neither these options nor the keyspace set one, in the format of
-  /// `expires_at_ms`. A node of 0.2 ignores it.
-  uint64_t else_expires_at_ms = 0;
   /// If the condition does not hold, ValueFound(status) returns the key's current value. Needs the permission
   /// to read.
   bool tell_value_found = false;
   /// A deadline for the write, in linearizable keyspaces: the put is ABORTED, with Reason::kTooLate, if the
   /// cluster's time is past this. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
-  /// Needs 0.3 on all nodes.
   uint64_t not_after_ms = 0;
-  /// In a linearizable keyspace, a full disk accepts this put for as long as it accepts deletes. Use it only
-  /// for small records that you must update in order to delete data. Nodes before 0.7 ignore it.
-  bool counts_as_delete = false;
 };
 /// One key of Client::PutMany.
 struct PutEntry {
@@ -140,7 +128,7 @@ struct AddOptions {
   std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<std::chrono::milliseconds> timeout = {};
   /// `lowest` and `highest` are inclusive bounds for the new value. If it would pass one, the add ends with
-  /// ABORTED and changes nothing; ValueFound(status) then has the counter. Needs 0.3 on all nodes.
+  /// ABORTED and changes nothing; ValueFound(status) then has the counter.
   std::optional<int64_t> lowest = {};
   std::optional<int64_t> highest = {};
 };
@@ -157,10 +145,10 @@ struct ScanOptions {
   std::stop_token stop = {};
   /// In a linearizable keyspace a page may show a write that is in flight and never commits. With this option
   /// each such key is read again by a get, so every row is committed. It needs the permission to read, and a
-  /// page may take two timeouts. Needs 0.3 on all nodes.
+  /// page may take two timeouts.
   bool settled = false;
   /// Starts the scan after this key's position in token order. The key need not exist. `after_key`,
-  /// `first_token` and `last_token` need release 0.3, and a prefix that names no partition.
+  /// `first_token` and `last_token` need a prefix that names no partition.
   std::string after_key = {};
   /// Only keys whose tokens are from `first_token` to `last_token`, both inclusive. Equal shares of the 2^64
   /// tokens divide a scan among several workers.
@@ -198,10 +186,10 @@ struct UpdateOptions {
   /// waits for its result.
   std::stop_token stop = {};
   /// Each concurrent update adds a sibling, so on a popular key the write can be refused with
-  /// Reason::kTooManySiblings. With this option, the update then waits briefly, reads again and calls the
-  /// resolver again, until the timeout. It does so only if the refused write cannot have been applied. Nodes
-  /// before 0.7 do not give that reason.
-  bool retry_at_sibling_limit = false;
+  /// Reason::kTooManySiblings. The update then waits briefly, reads again and calls the resolver again,
+  /// until the timeout. It does so only if the refused write cannot have been applied. If this is false, it
+  /// returns the refusal instead.
+  bool retry_at_sibling_limit = true;
 };
 
 /// The settings of a keyspace that never change.
@@ -214,7 +202,7 @@ struct KeyspaceRules {
 
 /// Why a call failed, where a program needs to know more than the code. Later releases may add reasons.
 enum class Reason : uint8_t {
-  kUntold,          ///< no reason was given; nodes of 0.2 never give one
+  kUntold,          ///< no reason was given
   kNoSuchKeyspace,  ///< with INVALID_ARGUMENT
   kPartitionFull,   ///< with RESOURCE_EXHAUSTED
   kTooLate,         ///< with ABORTED: `not_after_ms` has passed
@@ -222,7 +210,7 @@ enum class Reason : uint8_t {
   kTooFewMembers,   ///< with FAILED_PRECONDITION: a linearizable keyspace's N exceeds the number of members
   kNeedsZones,      ///< with FAILED_PRECONDITION: the plan needs zones that separate the machines
   kRelayFailed,     ///< with UNAVAILABLE: a node was reached, but could not relay a watch's poll
-  // Nodes before 0.7 give none of the following, and linearizable keyspaces never do.
+  // Linearizable keyspaces give none of the following.
   kDiskFull,  ///< with RESOURCE_EXHAUSTED: the disk of the last node that coordinated the write is full
   kReplicaExhausted,  ///< with UNKNOWN: a replica that the write needed is full or overloaded
   kTooManySiblings,   ///< with RESOURCE_EXHAUSTED: a put would exceed limits.siblings or limits.record_bytes
@@ -246,8 +234,8 @@ struct PutResult {
   /// In a linearizable keyspace: greater than every earlier version of the key, so it can be a fencing token.
   uint64_t version = 0;
   int64_t sum = 0;  ///< after an add, the counter's new value
-  /// When the value expires, in milliseconds since 1970; 0: never. Unset if a node of 0.2 answered, or if the
-  /// call was retried and its value has been replaced since.
+  /// When the value expires, in milliseconds since 1970; 0: never. Unset if the call was retried and its
+  /// value has been replaced since.
   std::optional<uint64_t> expires_at_ms = {};
 };
 /// The result of a delete. Its fields mean the same as in PutResult.
@@ -256,8 +244,7 @@ struct DeleteResult {
   uint32_t acks = 0;
   uint32_t fallbacks = 0;
   uint64_t version = 0;  ///< see PutResult::version
-  /// The key had no value. Always false from nodes of 0.2, and for a delete with a context in a keyspace that
-  /// is not linearizable.
+  /// The key had no value. Always false for a delete with a context in a keyspace that is not linearizable.
   bool was_absent = false;
 };
 /// One version of a key.
@@ -272,8 +259,7 @@ struct GetResult {
   /// Empty: not found. Several: siblings, to be resolved by a put with `context`.
   std::vector<Value> values = {};
   std::string context = {};  ///< pass it to a write to replace these values; set even if there are none
-  /// In a linearizable keyspace: the cluster's time at the reply, in milliseconds since 1970. 0 from a node
-  /// of 0.2.
+  /// In a linearizable keyspace: the cluster's time at the reply, in milliseconds since 1970.
   uint64_t now_ms = 0;
   /// False when there is no such key, also after a delete or an expiry.
   bool found() const { return !values.empty(); }
@@ -285,7 +271,6 @@ struct ScanRow {
   std::string key = {};
   std::vector<Value> values = {};
   std::string context = {};
-  bool unsettled = false;  ///< between a Connection and its Client only: the key has to be read again
 };
 /// One page of a scan, and the cursor for the next page.
 struct ScanPage {

@@ -19,7 +19,7 @@ RetrySafety RetrySafetyOf(const Request& request, const WriteConditions& conditi
   if (const auto* const del = std::get_if<DeleteRequest>(&request))
     return keeps_siblings && del->context ? kSafe : kUnsafe;
   if (keeps_siblings) return std::get<PutRequest>(request).context ? kSafe : kMayLeaveSibling;
-  return conditions.limits_enforced && conditions.cluster_ms != 0 ? kAfterLimit : kUnprotected;
+  return conditions.cluster_ms != 0 ? kAfterLimit : kUnprotected;
 }
 
 }  // namespace sdk_v1

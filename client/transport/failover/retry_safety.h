@@ -14,15 +14,14 @@ enum class KeyspaceKind : uint8_t { kUnknown, kSiblings, kLastWriteWins, kLinear
 // What the client knows when it sends a write.
 struct WriteConditions {
   KeyspaceKind keyspace = KeyspaceKind::kUnknown;
-  bool limits_enforced = false;  // No member is known to ignore timestamp limits (attempt_history.h).
-  uint64_t cluster_ms = 0;       // The cluster's time, in milliseconds since 1970; 0 if it is not known.
+  uint64_t cluster_ms = 0;  // The cluster's time, in milliseconds since 1970; 0 if it is not known.
 };
 
 enum class RetrySafety : uint8_t {
   kSafe,             // A read, a linearizable write, or a write with a context where siblings are kept.
   kMayLeaveSibling,  // A put without a context where siblings are kept.
   kAfterLimit,       // A last-write-wins put. It may be repeated once its timestamp limit has passed.
-  kUnprotected,      // The same if limits are not enforced. It is repeated only if its connection breaks.
+  kUnprotected,      // The same without the cluster's time. It is repeated only if its connection breaks.
   kUnsafe,           // Any other delete, whose retry could remove a later value.
 };
 

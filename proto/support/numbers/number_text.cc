@@ -35,14 +35,6 @@ std::string RoundedBytes(double bytes) {
   return absl::StrCat(bytes < 100 ? std::round(bytes * 10) / 10 : std::round(bytes), kUnits[unit]);
 }
 
-std::string DecimalBytes(uint64_t bytes) {
-  if (bytes < 1000) return std::to_string(bytes) + " B";
-  const char* unit = "kMGTPE";
-  double size = static_cast<double>(bytes) / 1000;
-  for (; size >= 999.95; ++unit) size /= 1000;
-  return absl::StrFormat("%.1f %cB", size, *unit);
-}
-
 std::string ExactBytes(uint64_t bytes) {
   constexpr uint64_t kMebibyte = 1 << 20;
   if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
@@ -70,13 +62,6 @@ std::string RoundedDuration(int64_t ms) {
     if (ms >= 2 * length) return absl::StrCat((ms + length / 2) / length, unit);
   }
   return absl::StrCat((std::max<int64_t>(ms, 0) + 500) / 1000, " s");
-}
-
-std::string DurationText(double seconds) {
-  const auto whole = static_cast<uint64_t>(std::ceil(seconds));
-  if (whole < 60) return std::to_string(whole) + "s";
-  if (whole < 3600) return std::to_string(whole / 60) + "m" + std::to_string(whole % 60) + "s";
-  return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
 }
 
 std::string Percent(double fraction) { return absl::StrFormat("%.1f%%", 100 * fraction); }

@@ -1,8 +1,7 @@
 // Counts, sizes, durations and percentages as text. All functions are pure.
 //
-// New output uses the Human functions and Percent. The others keep the formats that released programs print
-// in pipes and JSON. The Rounded functions match server/console/page/words.js, so that the console's findings
-// agree with its tables.
+// The Rounded functions match server/console/page/words.js, so that the console's findings agree with its
+// tables.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +18,6 @@ std::string HumanCount(uint64_t count, const std::string& noun);
 std::string HumanBytes(uint64_t bytes);
 // "48.3 KiB", "2 GiB".
 std::string RoundedBytes(double bytes);
-// In powers of 1,000: "999 B", "1.0 MB".
-std::string DecimalBytes(uint64_t bytes);
 // For limits, which must not be rounded: "16 MiB", "1024 bytes".
 std::string ExactBytes(uint64_t bytes);
 
@@ -28,8 +25,6 @@ std::string ExactBytes(uint64_t bytes);
 std::string HumanDuration(uint64_t milliseconds);
 // One unit: "45 s", "5 min", "24 hours". A negative duration is "0 s".
 std::string RoundedDuration(int64_t ms);
-// "45s", "3m0s", "26h5m". `seconds` must not be negative.
-std::string DurationText(double seconds);
 
 // "33.3%" for a third, "50.0%" for a half.
 std::string Percent(double fraction);

@@ -12,8 +12,8 @@ namespace gyre {
 struct MachineLabel {
   static constexpr std::string_view kBootPrefix = "boot:";  // node.machine cannot contain a colon.
 
-  // The setting node.machine, or kBootPrefix and a hash of the kernel's boot id. A node without a name, such
-  // as one of 0.4, counts as a machine of its own.
+  // The setting node.machine, or kBootPrefix and a hash of the kernel's boot id. A node without a name counts
+  // as a machine of its own.
   std::string name = {};
   // The operator has set node.machine or node.per_machine, and so gets refusals in place of warnings.
   bool declared = false;

@@ -5,7 +5,6 @@
 #include <optional>
 #include <span>
 
-#include "ring/frozen_phrases.h"
 #include "server/core/layout/active_members.h"
 
 namespace gyre {
@@ -47,11 +46,11 @@ void AddFormerMembers(const Turn& turn, std::vector<GcBlocker>& blockers) {
                                "writes that only it holds; gyre cluster give-up ends the wait"});
   }
   for (const NodeId node : turn.layouts.turned_back) {
-    blockers.push_back({node,
-                        std::string(frozen::kJoinAborted) +
-                            ", and it is handing over writes that only it holds. It needs a link to each "
-                            "member. Stopping it ends the wait, and gives that data up",
-                        GcBlocker::Kind::kJoinAborted});
+    blockers.push_back(
+        {node,
+         "its join was aborted, and it is handing over writes that only it holds. It needs a link to each "
+         "member. Stopping it ends the wait, and gives that data up",
+         GcBlocker::Kind::kJoinAborted});
   }
 }
 
@@ -72,11 +71,13 @@ void AddRefusingDisks(const Turn& turn, std::span<const NodeId> members, std::ve
 // Returns nullopt if the member's `ready` keeps up with the time.
 std::optional<GcBlocker> WhyNotReady(const Turn& turn, NodeId node, const Report& report, uint64_t drift_ms) {
   if (report.wall_ms + drift_ms + kSlowClockMs < turn.time_ms)
-    return GcBlocker{node, frozen::kClockBehind, GcBlocker::Kind::kClockBehind};
+    return GcBlocker{node, "its clock is behind", GcBlocker::Kind::kClockBehind};
   if (MillisOfCounter(report.cuts.confirmed) >
       std::max(turn.time_ms, report.wall_ms) + drift_ms + kSlowClockMs)
-    return GcBlocker{node, std::string(frozen::kCutInFuture) + "; see docs/operating/clocks.md",
-                     GcBlocker::Kind::kCutInFuture};
+    return GcBlocker{
+        node,
+        "it has confirmed a time in the future, because all clocks were ahead; see docs/operating/clocks.md",
+        GcBlocker::Kind::kCutInFuture};
   if (report.cuts.ready == 0 && report.cuts.confirmed != 0)
     return GcBlocker{node, "it has started after a long stop, and checks its clock"};
   const uint64_t expected_ms = std::min(report.wall_ms, turn.time_ms);

@@ -153,7 +153,6 @@ absl::Status CheckMachines(const View& base, const View& next, const ClusterStat
     // With regions, a plan that changes copies cannot change zones as well.
     const bool together = !changes.add.empty() || base.layout.keyspaces == next.layout.keyspaces;
     if (together) reason = FailureReason::kNeedsZones;
-    // Release 0.5 searches this text for frozen::kPlanWithZones (ring/frozen_phrases.h).
     text += ". Keep each machine within one zone, and have a zone for each replica ";
     text += "(gyre cluster plan sets zones): ";
     text += together ? "plan again with " : "first apply a plan with ";

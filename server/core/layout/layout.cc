@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "ring/balance/balanced.h"
-#include "ring/frozen_phrases.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/regions.h"
 #include "storage/format/bytes.h"
@@ -186,10 +185,9 @@ absl::Status CheckMajorities(const Layout& layout) {
     if (!keyspace.linearizable()) continue;
     if (absl::Status status = CheckCopiesFit(layout, keyspace); !status.ok()) return status;
     if (static_cast<size_t>(keyspace.n) <= layout.members.size()) continue;
-    const std::string why =
-        absl::StrCat("the linearizable keyspace ", Quoted(keyspace.name), " ", frozen::kTooFewMembers,
-                     " of its ", keyspace.n, " replicas, and would have ", layout.members.size(),
-                     "; add nodes, or choose fewer replicas");
+    const std::string why = absl::StrCat(
+        "the linearizable keyspace ", Quoted(keyspace.name), " needs a member for each of its ", keyspace.n,
+        " replicas, and would have ", layout.members.size(), "; add nodes, or choose fewer replicas");
     return WithFailureReason(absl::FailedPreconditionError(why), FailureReason::kTooFewMembers);
   }
   return absl::OkStatus();

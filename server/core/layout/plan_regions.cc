@@ -164,21 +164,14 @@ absl::Status ChangePlacementOf(const MemberChanges& changes, const Layout& next,
 void WarnOfPlacements(const Layout& base, const Layout& next, std::vector<std::string>& warnings) {
   bool becomes_local = false;
   bool waits_for_distance = false;
-  bool has_distant_sources = false;
   for (size_t i = 0; i < next.keyspaces.size(); ++i) {
     const KeyspaceSpec& was = base.keyspaces[i];
     const KeyspaceSpec& is = next.keyspaces[i];
     const auto spans = [](const KeyspaceSpec& each) {
       return each.regions.size() > 1 && !each.local_quorums;
     };
-    const bool begins_to_span = spans(is) && !spans(was);
-    const auto is_left = [&](const RegionCopies& each) {
-      return RemainingInRegion(next, each.region) > 0 &&
-             std::ranges::count(is.regions, each.region, &RegionCopies::region) == 0;
-    };
     becomes_local |= is.local_quorums && !was.local_quorums;
-    waits_for_distance |= begins_to_span;
-    has_distant_sources |= begins_to_span || std::ranges::any_of(was.regions, is_left);
+    waits_for_distance |= spans(is) && !spans(was);
   }
   if (becomes_local) {
     warnings.emplace_back(
@@ -189,11 +182,6 @@ void WarnOfPlacements(const Layout& base, const Layout& next, std::vector<std::s
     warnings.emplace_back(
         "global quorums count the copies of all regions, so calls may wait for the distance, "
         "and fail while the link is cut");
-  }
-  if (has_distant_sources) {
-    warnings.emplace_back(
-        "programs with the SDK of 0.4 can no longer watch a keyspace whose quorums reach into "
-        "another region, and their waits for locks poll; rebuild them with this release");
   }
 }
 
@@ -255,11 +243,6 @@ std::vector<std::string> WarningsAboutRegions(const Layout& base, const Layout& 
     }
     warnings.push_back("region '" + region + "' is new, with " + NodeNames(MembersInRegion(next, region)) +
                        ": check its spelling. It holds no keys until a plan with --copies gives it some");
-  }
-  if (base.regions.size() < 2 && next.regions.size() > 1) {
-    warnings.emplace_back(
-        "give each program with the SDK of 0.4 the endpoints of one region only; it cannot watch "
-        "a keyspace whose quorums reach into another");
   }
   if (next.regions.size() == 2 && MembersOf(base) != MembersOf(next) &&
       RemainingInRegion(next, next.regions[0]) == RemainingInRegion(next, next.regions[1])) {

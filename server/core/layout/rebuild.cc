@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "ring/features.h"
-#include "ring/frozen_phrases.h"
 #include "ring/replication.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/regions.h"
@@ -48,12 +46,9 @@ class RebuildRules {
   }
   // This node would get its votes back without the members that are away, if none of them is a neighbour.
   bool OthersVouch() const {
-    const auto is_old = [](const auto& each) {
-      return Predates(feature::kVotesByRange, each.second.version);
-    };
     const auto has_vote = [&](NodeId node) { return node != self_ && Of(node).up && !Of(node).vote_lost; };
     const std::vector<NodeId>& voters = layouts_.view->layout.voters;
-    return !layouts_.cut_rests() && std::ranges::none_of(statistics_, is_old) &&
+    return !layouts_.cut_rests() &&
            std::cmp_greater_equal(std::ranges::count_if(voters, has_vote), Majority(voters.size()));
   }
   bool WaitsForThisRebuild(NodeId node) const {
@@ -129,7 +124,7 @@ std::string NoOtherReplica(const View& view, NodeId node) {
     size_t copies = 0;
     for (const auto& [each, members] : remaining) copies += std::min(replication.CopiesIn(each), members);
     if (copies > 1) continue;
-    return "keyspace '" + keyspace.name + "' " + frozen::kNoSecondReplica;
+    return "keyspace '" + keyspace.name + "' has no second replica to fill from";
   }
   return "";
 }

@@ -3,7 +3,7 @@
 // Each member judges only itself, and announces the result in its heartbeats (heartbeat/self_check.h). So all
 // nodes go by the same facts, and choose the same coordinator for a key. A node that judged its peers could
 // not tell whether their links are slow or its own is. A wrong or outdated condition costs time, but never
-// correctness. A node of 0.6 announces nothing, and counts as healthy.
+// correctness. A node that has announced nothing counts as healthy.
 //
 // Not thread-safe.
 #pragma once

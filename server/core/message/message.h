@@ -73,7 +73,7 @@ struct StoreRow {
   NodeId hint_for;           // if set, the receiver stores the record as a hint for that node
   bool repair = false;       // no client waits for it; a row, but no hint, may use the space kept for repair
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
-  OpId returned_for = 0;     // set: it is sent back for that operation of the receiver; 0.3 does not say
+  OpId returned_for = 0;     // set: it is sent back for that operation of the receiver
   bool as_delete = false;    // an accept that may use the space kept for deletes; never sent to another node
 };
 struct StorePage {

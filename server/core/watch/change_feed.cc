@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "ring/frozen_phrases.h"
 #include "server/core/coordinator/call_checks.h"
 #include "server/core/watch/sources.h"
 #include "storage/format/row_key.h"
@@ -19,8 +18,8 @@ void ReplyToPoller(const Turn& turn, Poller poller, CallResult result) {
 
 absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const ChangesCall& call) {
   if (call.node && call.node != turn.self && !call.relay) {
-    return absl::UnavailableError(frozen::kNotRelayed + ToString(turn.self) + ", and not " +
-                                  ToString(call.node) + "; fetch the topology again");
+    return absl::UnavailableError("this is node " + ToString(turn.self) + ", and not " + ToString(call.node) +
+                                  "; fetch the topology again");
   }
   if (turn.view() == nullptr)
     return absl::UnavailableError("this node has not joined a cluster yet; ask again in a few seconds");

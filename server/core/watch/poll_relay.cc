@@ -3,14 +3,13 @@
 
 #include <algorithm>
 
-#include "ring/frozen_phrases.h"
 #include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {
 
 absl::Status RelayFailure(NodeId node, const std::string& what) {
-  return WithFailureReason(absl::UnavailableError(frozen::kRelayFailed + ToString(node) + what),
+  return WithFailureReason(absl::UnavailableError("node " + ToString(node) + what),
                            FailureReason::kRelayFailed);
 }
 

@@ -57,7 +57,7 @@ absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& key
     if (region == sources.region) continue;
     return absl::InvalidArgumentError("a watch of keyspace \"" + keyspace.name +
                                       "\" must ask nodes in region " + std::string(region) +
-                                      ", and this client knows no regions; upgrade it to 0.5 or later");
+                                      "; set `relay` in the poll, so that this node passes it on");
   }
   return absl::OkStatus();
 }

@@ -19,7 +19,7 @@ ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& key
                                  const ChangesCall& call, std::string_view region = {});
 
 // For a watcher that does not let its polls be relayed. It has no address for a source in another region, and
-// would stay silent. The error is INVALID_ARGUMENT, because the SDK of 0.4 retries after FAILED_PRECONDITION.
+// would stay silent. The error is INVALID_ARGUMENT.
 absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& keyspace,
                                  const ChangesResult::Sources& sources);
 

@@ -50,7 +50,6 @@ grpc::ServerUnaryReactor* AdminService::ClusterStatus(grpc::CallbackServerContex
                                                       const v1::ClusterStatusRequest* request,
                                                       v1::ClusterStatusReply* reply) {
   FillClusterStatus(backend_.outlook(), *reply, request->brief());
-  if (!request->knows_regions()) HideRingOfRegions(*reply);
   return Finished(context, absl::OkStatus());
 }
 

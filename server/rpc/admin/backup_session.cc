@@ -102,7 +102,6 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   if (!begin.hold()) hold_->Release();
   if (absl::Status status = TakeMoment(); !status.ok()) return status;
   chunk_rows_ = begin.chunk_rows();
-  takes_mismatches_ = begin.takes_mismatches();
   // The snapshot may lack rows of a keyspace that was dropped meanwhile.
   const Layouts after = backend_.state.layouts();
   view_ = after.view;
@@ -219,11 +218,11 @@ absl::Status BackupSession::SendPart(BackupReader::Part& part) {
 }
 
 absl::Status BackupSession::SendMismatch(const v1::BackupMismatch& mismatch) {
-  const std::string what =
-      "a backup found that the rows of this node do not match their Merkle sums, so it may have lost some; "
-      "run gyre node verify";
-  if (!std::exchange(logged_mismatch_, true)) spdlog::error("{}", what);
-  if (!takes_mismatches_) return absl::DataLossError(what + ", or take the backup with gyre 0.4 or later");
+  if (!std::exchange(logged_mismatch_, true)) {
+    spdlog::error(
+        "a backup found that the rows of this node do not match their Merkle sums, so it may have lost some; "
+        "run gyre node verify");
+  }
   if (!WaitToWrite()) return absl::CancelledError("the caller went away");
   *outgoing_.mutable_mismatch() = mismatch;
   return Send();

@@ -62,7 +62,6 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
   std::optional<MomentSums> sums_;  // of that moment; nullopt: not known
   std::shared_ptr<const View> view_;
   uint32_t chunk_rows_ = 0;
-  bool takes_mismatches_ = false;
   bool logged_mismatch_ = false;
   absl::flat_hash_set<std::string> known_;  // SHA-256
   BackupMarks marks_;

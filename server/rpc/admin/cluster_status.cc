@@ -234,14 +234,4 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   }
 }
 
-void HideRingOfRegions(v1::ClusterStatusReply& status) {
-  std::set<std::string_view> regions;
-  for (const v1::Node& node : status.topology().nodes()) {
-    if (node.member()) regions.insert(RegionOrDefault(node.region()));
-  }
-  if (regions.size() < 2) return;
-  for (v1::Node& node : *status.mutable_topology()->mutable_nodes()) node.clear_tokens();
-  status.clear_other_ring();
-}
-
 }  // namespace gyre

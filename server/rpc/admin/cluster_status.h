@@ -28,9 +28,6 @@ bool IsConverged(const v1::Topology& topology);
 
 // `brief`: as in ClusterStatusRequest.
 void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief = false);
-// For a caller that knows nothing of regions. With several, it would compute wrong replicas from the tokens,
-// and might let a node stop that a quorum needs.
-void HideRingOfRegions(v1::ClusterStatusReply& status);
 
 // When the last complete backup that any node knows of was taken, since 1970; 0: there is none.
 uint64_t LastBackupMs(const Outlook& outlook);

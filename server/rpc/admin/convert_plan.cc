@@ -66,8 +66,8 @@ class Resolver {
   std::set<std::string, std::less<>> ids_;
 };
 
-// Completes `to`, which has its newcomers. An older caller would hide what the plan says about regions.
-absl::Status AddRegionChanges(const Layout& base, const v1::MemberChanges& from, MemberChanges& to) {
+// Completes `to`, which has its newcomers.
+absl::Status AddRegionChanges(const v1::MemberChanges& from, MemberChanges& to) {
   constexpr int kPlacementsMax = 4 * Layout::kKeyspacesMax;
   if (from.placements_size() > kPlacementsMax)
     return Invalid("a plan has at most " + std::to_string(kPlacementsMax) +
@@ -77,13 +77,7 @@ absl::Status AddRegionChanges(const Layout& base, const v1::MemberChanges& from,
     if (each.has_local_quorums()) to.placements.back().local_quorums = each.local_quorums();
   }
   to.name_region = from.name_region();
-  const auto has_region = [](const MemberChanges::Newcomer& node) { return !node.region.empty(); };
-  if (from.knows_regions() ||
-      (base.regions.empty() && to.name_region.empty() && std::ranges::none_of(to.add, has_region)))
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "a plan with regions needs gyre or an SDK of 0.5.0 or later; nothing was changed. Upgrade this "
-      "program");
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -130,7 +124,7 @@ absl::StatusOr<MemberChanges> ToMemberChanges(const View& view, const ClusterSta
       return Invalid("n of keyspace '" + n.keyspace() + "' is given twice; give it once");
     }
   }
-  if (absl::Status status = AddRegionChanges(view.layout, from, to); !status.ok()) return status;
+  if (absl::Status status = AddRegionChanges(from, to); !status.ok()) return status;
   return to;
 }
 

@@ -125,7 +125,7 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   if (outgoing_.empty() || outgoing_.back().bytes > kReplyBytesMax) outgoing_.emplace_back();
   v1::SessionReply& reply = *outgoing_.back().message->add_replies();
   reply.set_id(id);
-  // This makes an SDK before 0.4 fetch the topology, which sends it elsewhere.
+  // This makes a client that ignores the notice fetch the topology, which sends it elsewhere.
   if (backend_.entry.stage() != Entry::Stage::kServing) ++result.layout_epoch;
   // Nothing was charged for the reply to a watcher's question. Many of them, unread, would keep out the puts.
   const bool is_behind = outgoing_.size() > 1 && backend_.admission.tight();

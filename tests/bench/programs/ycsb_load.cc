@@ -80,8 +80,8 @@ class Sdk final : public Store {
   }
   void Update(const std::string& key, const std::string& value, const Done& done) override {
     client_.AsyncUpdate(
-        key, [value](const std::vector<std::string>& /*old*/) { return value; },
-        {.retry_at_sibling_limit = true}, [done](const absl::Status& status) { done(status.ok()); });
+        key, [value](const std::vector<std::string>& /*old*/) { return value; }, {},
+        [done](const absl::Status& status) { done(status.ok()); });
   }
   void Range(uint64_t first, uint64_t rows, const Done& done) override {
     client_.AsyncRange({.prefix = PartitionOf(first), .from = KeyOf(first), .limit = rows}, "",

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <fstream>
 #include <set>
-#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "tests/client/backup/backup_world.h"
@@ -85,15 +84,6 @@ TEST_F(DirectoryTest, ADirectoryOfOtherThingsIsNotTakenForABackup) {
   EXPECT_EQ(OpenRepository("gs://bucket", true).status().code(), StatusCode::kInvalidArgument);
   ASSERT_TRUE(store_->Create(PackName(1), "x").ok());
   EXPECT_TRUE(OpenRepository(path_, true).ok());
-}
-
-TEST_F(DirectoryTest, AnOlderGyreIsKeptOutAndKeepsItOut) {
-  const int older = open(path_.c_str(), O_RDONLY);
-  EXPECT_NE(flock(older, LOCK_EX | LOCK_NB), 0);
-  store_ = nullptr;
-  EXPECT_EQ(flock(older, LOCK_EX | LOCK_NB), 0);
-  EXPECT_EQ(OpenRepository(path_, true).status().code(), StatusCode::kFailedPrecondition);
-  close(older);
 }
 
 TEST_F(DirectoryTest, ACopyByHardLinksStaysAsItIs) {

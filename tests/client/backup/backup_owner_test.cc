@@ -107,7 +107,6 @@ TEST(BackupOwner, AnAdoptionCannotShortenTheHistoryOfTheFormerOwner) {
   const TakeResult adopted = BackUpAs(8, store, {.adopt = true, .retention = {.count = 1}}).value();
   EXPECT_THAT(adopted.warnings,
               ElementsAre(HasSubstr("generation 3 stays"), HasSubstr("next backup --keep 4")));
-  EXPECT_TRUE(adopted.generation.stops_old_prunes);
   EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(Prune(store, {.retention = {.age_ms = 0}, .now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(BackUpAs(8, store, {.adopt = true}).value().warnings,

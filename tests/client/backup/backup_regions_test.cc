@@ -54,10 +54,9 @@ TEST(BackupRegions, OnlySeveralRegionsChangeTheHead) {
   cluster.keyspaces[1] = {"carts"};
   cluster.regions = {"east"};
   const std::string of_one = EncodeGeneration(cluster.BackUp(store).value().generation);
-  EXPECT_THAT(of_one, testing::AllOf(HasSubstr(R"("format":3)"), testing::Not(HasSubstr("east"))));
+  EXPECT_THAT(of_one, testing::Not(HasSubstr("east")));
   cluster.regions = {"west", "east"};
   const std::string of_two = EncodeGeneration(cluster.BackUp(store).value().generation);
-  EXPECT_THAT(of_two, HasSubstr(R"("format":5)"));
   EXPECT_THAT(of_two, HasSubstr(R"("copies":"west=1,east=1","local_quorums":true)"));
   EXPECT_EQ(EncodeGeneration(DecodeGeneration(of_two).value()), of_two);
 }

@@ -51,16 +51,17 @@ TEST(BackupCalendar, APeriodKeepsItsLastCompleteGeneration) {
   EXPECT_THAT(Expired(all, kThreeMonths), ElementsAre(1, 3));
 }
 
-TEST(BackupCalendar, OnlyItsHeadsHaveAFormatThatTheLastReleaseRefuses) {
+TEST(BackupCalendar, ItsCountsPassFromHeadToHead) {
   MemoryStore store;
   FakeCluster cluster(7);
   const auto head = [&](const RetentionChange& change) {
     return EncodeGeneration(cluster.BackUp(store, {.retention = change}).value().generation);
   };
-  EXPECT_THAT(head({.count = 1, .age_ms = 2}), HasSubstr(R"("format":3,)"));
+  EXPECT_THAT(head({.count = 1, .age_ms = 2}), HasSubstr(R"("format":5,)"));
   EXPECT_THAT(head({.daily = 3, .weekly = 4, .monthly = 5}), HasSubstr(R"("format":5,)"));
   EXPECT_EQ(DecodeGeneration(head({})).value().retention, (Retention{1, 2, 3, 4, 5}));
-  EXPECT_THAT(head({.daily = 0, .weekly = 0, .monthly = 0}), HasSubstr(R"("format":3,)"));
+  EXPECT_EQ(DecodeGeneration(head({.daily = 0, .weekly = 0, .monthly = 0})).value().retention,
+            (Retention{1, 2}));
 }
 
 TEST(BackupTrimmable, ATrimmedGenerationTakesNoPlaceAmongTheNewest) {

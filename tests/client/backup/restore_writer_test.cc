@@ -84,7 +84,7 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
           {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}});
     }
     RestoreWriter writer(Client(connection, {}),
-                         c.overwrite ? RestoreWriter::Mode::kOverwrite : RestoreWriter::Mode::kKeepIfSeen);
+                         c.overwrite ? RestoreWriter::Mode::kOverwrite : RestoreWriter::Mode::kKeep);
     ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = c.versions, .begun = c.begun}));
     ASSERT_TRUE(writer.Drain().ok()) << c.what;
     EXPECT_EQ(writer.counts().written, c.written) << c.what;
@@ -95,8 +95,11 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
       const auto& put = std::get<PutRequest>(connection->sent[i + 1].request);
       EXPECT_EQ(put.value, c.puts[i]) << c.what;
       EXPECT_EQ(put.keyspace, "k");
-      EXPECT_EQ(put.retry, c.begun || i > 0) << c.what;
-      EXPECT_EQ(put.context.has_value(), c.with_context) << c.what;
+      EXPECT_EQ(put.retry, c.begun || (c.overwrite && i > 0)) << c.what;
+      EXPECT_EQ(put.context.value_or(""), !c.overwrite     ? "restore"
+                                          : c.with_context ? "context"
+                                                           : "")
+          << c.what;
       EXPECT_EQ(put.write_id, std::string(16, c.puts[i][0])) << c.what;
       EXPECT_EQ(put.expires_at_ms, c.puts[i] == "bread" ? 5u : 0u) << c.what;
       EXPECT_EQ(put.ttl, std::nullopt);
@@ -123,7 +126,7 @@ TEST(RestoreWriter, AResumedPutThatTheClusterWillNotRepeatGetsAnotherId) {
       {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown"), .reply = {}},
       {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
       {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}}};
-  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeepIfSeen);
+  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeep);
   ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}, .begun = true}));
   ASSERT_EQ(writer.Drain(), absl::OkStatus());
   EXPECT_EQ(writer.counts().written, 1u);
@@ -140,7 +143,7 @@ TEST(RestoreWriter, AFailureNamesItsKeyAndEndsIt) {
   connection->script.push_back({.fate = Fate::kAnswered,
                                 .status = absl::InvalidArgumentError("value has too many bytes"),
                                 .reply = {}});
-  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeepIfSeen);
+  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeep);
   EXPECT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}}));
   EXPECT_FALSE(writer.Write({.keyspace = "k", .key = "next", .versions = {kMilk}}));
   const absl::Status failure = writer.Drain();
@@ -161,7 +164,7 @@ struct RestoreRetries : testing::Test {
   std::shared_ptr<MockConnection> mock = std::make_shared<MockConnection>(1);
   absl::Duration paused;
   RestoreWriter writer{Client(mock, {}),
-                       RestoreWriter::Mode::kKeepIfSeen,
+                       RestoreWriter::Mode::kKeep,
                        nullptr,
                        {.pause = [this](absl::Duration time, const absl::Status&) { paused += time; }}};
 };
@@ -170,7 +173,7 @@ TEST_F(RestoreRetries, ASiblingWaitsForTheOneBefore) {
   mock->script = {busy, absent, busy, absent, stored, busy, stored};
   ASSERT_EQ(Write({kMilk, kBread}), absl::OkStatus());
   EXPECT_EQ(PutAt(2).value + PutAt(4).value + PutAt(5).value + PutAt(6).value, "milkmilkbreadbread");
-  EXPECT_EQ(PutAt(6).context, "absent");
+  EXPECT_EQ(PutAt(6).context, "restore");
   EXPECT_EQ(writer.counts(), KeyCounts{.written = 1});
 }
 
@@ -231,8 +234,7 @@ struct RestorePagesTest : testing::Test {
 
   std::shared_ptr<MockConnection> mock = std::make_shared<MockConnection>(1);
   ScriptedSender* sender = new ScriptedSender;
-  RestoreWriter writer{Client(mock, {}), RestoreWriter::Mode::kKeepIfSeen,
-                       std::unique_ptr<PageSender>(sender)};
+  RestoreWriter writer{Client(mock, {}), RestoreWriter::Mode::kKeep, std::unique_ptr<PageSender>(sender)};
 };
 
 TEST_F(RestorePagesTest, APageHasOnlyPlainKeysOfOneRange) {

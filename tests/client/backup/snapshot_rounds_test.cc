@@ -15,7 +15,6 @@ struct RoundsWorld {
     for (uint64_t i = 1; i <= 5; ++i) {
       cluster.nodes.push_back({.id = ToHex(i), .weight = 1, .member = true, .tokens = {UINT64_MAX / 5 * i}});
       cluster.nodes.back().state = "up";
-      cluster.nodes.back().version = "0.4.0";
     }
   }
   static std::set<std::string> Ids(std::string_view digits) {
@@ -180,12 +179,6 @@ TEST_F(BackupRounds, AHoldIsTriedThreeTimes) {
 TEST_F(BackupRounds, AStreamThatBreaksAtItsSnapshotRestartsTheAttempt) {
   options.hold = breaks_at_begin = true;
   EXPECT_EQ(Take(), "[12345][12345]");
-}
-
-TEST_F(BackupRounds, NobodyHoldsBesideAMemberThatCannot) {
-  options.hold = true;
-  cluster.nodes[0].version = "0.3.0";
-  EXPECT_EQ(Take(), "12345");
 }
 
 TEST_F(BackupRounds, AllAreRenewedTwiceToKeepTheHold) {

@@ -89,6 +89,7 @@ TEST_F(AutomationTest, TheAdviceFitsAClusterWithRegions) {
 TEST_F(AutomationTest, ZonesAreAdvisedWithACommandThatTakesThem) {
   Add("e");
   node.outcome = {grpc::StatusCode::FAILED_PRECONDITION, "plan again with --zone e=x"};
+  node.plan_reason = v1::REASON_NEEDS_ZONES;
   EXPECT_EQ(Gyre({"cluster", "set-members", "a", "b", "c", "e", "--dry-run"}), kOtherFailure);
   EXPECT_THAT(err, HasSubstr("--zone e=x. Append those options to this command, and apply its plan: gyre "
                              "cluster plan --out plan.json --add " +
@@ -152,15 +153,6 @@ TEST_F(AutomationTest, OtherRegionsStayEvenWithTheSameNames) {
   Add("a", /*member=*/true).set_region("west");
   EXPECT_EQ(Set({"a", "b", "c", "--only-region", "default", "--dry-run"}), kDone) << err;
   EXPECT_THAT(node.planned.changes().remove(), ElementsAre(Id(4)));
-}
-
-// FakeAdmin does not know the call, like a node of 0.4.
-TEST_F(AutomationTest, BesideAnOlderNodeAClaimOnlyAsksAndWarns) {
-  EXPECT_EQ(Gyre({"cluster", "claim-stop", "a"}), kDone);
-  EXPECT_THAT(err, HasSubstr("warning: nothing is claimed"));
-  EXPECT_EQ(Gyre({"cluster", "release-stop", "a"}), kDone) << err;
-  Down(2);
-  EXPECT_EQ(Gyre({"cluster", "claim-stop", "a"}), kOtherFailure);
 }
 
 TEST_F(AutomationTest, ANodeThatIsDownNeedsNoClaimUnlessAnotherHolderRestartsIt) {

@@ -28,11 +28,5 @@ TEST(BackupTexts, AgesHaveWeeksMonthsAndYears) {
     EXPECT_EQ(ParseKeepFor(text), std::nullopt) << text;
 }
 
-TEST(BackupTexts, SizesAreDecimal) {
-  EXPECT_EQ(DecimalBytes(999), "999 B");
-  EXPECT_EQ(DecimalBytes(999'999), "1.0 MB");
-  EXPECT_EQ(DecimalBytes(UINT64_MAX), "18.4 EB");
-}
-
 }  // namespace
 }  // namespace gyre::cli

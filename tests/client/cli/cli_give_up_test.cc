@@ -24,7 +24,7 @@ class GiveUpTest : public CommandTest {
     topology().set_layout_epoch(8);
     topology().set_active_layouts(1);
     topology().set_answered_by(kLiving);
-    AddMember(kLiving, node.address()).mutable_facts()->set_version("0.3.0");
+    AddMember(kLiving, node.address()).mutable_facts()->set_version("0.8.0");
     AddMember(kDead, kDeadAddress).set_state(v1::Node::DOWN);
     node.given_up.add_given_up(kDead);
     node.given_up.add_loss("writes with W=1");
@@ -95,15 +95,12 @@ TEST_F(GiveUpTest, ANodeThatHasLeftIsFoundByItsAddress) {
 TEST_F(GiveUpTest, ExitCodesSayWhetherItMayHaveHappened) {
   node.decision = grpc::Status(grpc::StatusCode::UNKNOWN, "no majority has answered yet");
   EXPECT_EQ(Gyre({"cluster", "give-up", "b", "--yes"}), kOutcomeUnknown);
-  node.outcome = grpc::Status(grpc::StatusCode::UNIMPLEMENTED, "");
-  EXPECT_EQ(Gyre({"cluster", "give-up", "b", "--yes"}), kOtherFailure);
-  EXPECT_THAT(err, HasSubstr("the asked node runs 0.2.0 or older"));
   EXPECT_EQ(Gyre({"cluster", "give-up", "--yes"}), kUsage);
   EXPECT_EQ(Gyre({"cluster", "give-up", "", "--yes"}), kUsage);
   EXPECT_EQ(Gyre({"cluster", "take-over", "--yes"}), kUsage);
   EXPECT_EQ(Gyre({"cluster", "give-up", "\xff", "--yes"}), kUsage);
   EXPECT_THAT(err, HasSubstr("is not UTF-8"));
-  EXPECT_EQ(node.give_ups.size(), 3u);
+  EXPECT_EQ(node.give_ups.size(), 2u);
 }
 
 TEST_F(GiveUpTest, ATakeOverGoesToAKeptNode) {
@@ -130,8 +127,8 @@ TEST_F(GiveUpTest, TheStatusSaysWhatIsStuckAndTheWayOut) {
   ASSERT_EQ(Gyre({"cluster", "status"}), kDone) << err;
   EXPECT_THAT(out, HasSubstr(" VERSION  SCRUBBED\n"));
   EXPECT_THAT(out, HasSubstr(" up, layout vote lost "));
-  EXPECT_THAT(out, HasSubstr(" 0.3.0    -\n"));
-  EXPECT_THAT(out, HasSubstr("node b00000000000000b was given up: it never joins again\n"));
+  EXPECT_THAT(out, HasSubstr(" 0.8.0    -\n"));
+  EXPECT_THAT(out, HasSubstr(" given up "));
   EXPECT_THAT(out, HasSubstr("members and keyspaces cannot be changed: too few votes\n"
                              "rebalance: waits for node b\nDegraded: 1 of 2 nodes is up.\n"));
   EXPECT_THAT(out, HasSubstr("\n  It still has its tokens.\n      gyre cluster plan --replace b=NEW\n"));
@@ -162,12 +159,6 @@ TEST_F(GiveUpTest, NoCommandAsksOrWaitsForAGivenUpNode) {
   EXPECT_THAT(out, Not(HasSubstr("cannot be asked")));
   ASSERT_EQ(Gyre({"cluster", "hints"}), kDone) << err;
   EXPECT_THAT(out, HasSubstr(kDead)) << "who only looks still sees those hints";
-}
-
-TEST_F(GiveUpTest, AcceptDamageNamesTheUpgradeThatAnOldNodeNeeds) {
-  topology().mutable_nodes(0)->mutable_facts()->set_version("0.4.0");
-  EXPECT_NE(Gyre({"cluster", "accept-damage", "a", "--yes"}), kDone);
-  EXPECT_THAT(err, HasSubstr("node a00000000000000a runs 0.4.0. Upgrade it to 0.5.0 first"));
 }
 
 TEST_F(GiveUpTest, APlanShowsItsObstaclesAndItsFileCanBeRead) {

@@ -340,18 +340,6 @@ TEST_F(LockQueueTest, AKeyThatLeavesNoRoomForAPlaceHasNoQueue) {
   EXPECT_FALSE(gyre::LockQueue(client, "locks", std::string(4074, 'k')).Read({}));
 }
 
-TEST_F(LockQueueTest, WaitersOfTheLastReleaseGetEveryOtherTurn) {
-  ASSERT_TRUE(client.Put(".gyre-waiters:k", "waiting: a b").ok());
-  Arrive(1);
-  Play(200ms);
-  Hold(10ms);
-  EXPECT_EQ(Play(), 11ms);
-  EXPECT_EQ(Keys(), 1);
-  Arrive(1);  // now they are dead
-  EXPECT_EQ(Play(), 251ms);
-  EXPECT_EQ(Keys(), 0);
-}
-
 TEST_F(LockQueueTest, OfTwoThatSkipTheSameWaiterOnlyOneMovesTheFront) {
   Hold(1h);
   Arrive(5);

@@ -117,7 +117,7 @@ class Operators(unittest.TestCase):
         for node in cluster.nodes[1:]:
             shutil.rmtree(os.path.join(node.data_dir, "store"))
             node.start()
-        wait_until("both are closed", lambda: cluster.cli("cluster", "status").stdout.count(b"is closed") == 2)
+        wait_until("both are closed", lambda: cluster.cli("cluster", "status").stdout.count(b", closed ") == 2)
         self.assertEqual((cluster.nodes[1].http("/readyz")[0], cluster.nodes[1].metric("gyre_consensus_closed")), (503, 1))
         self.assertEqual(cluster.cli(*"--timeout 1s -k names add n".split()).code, 5)
         self.assertEqual(cluster.cli("put", "other", "keyspaces").code, 0)

@@ -46,7 +46,7 @@ class Scrubs(RottingTest):
         wait_until("it has rebuilt its store", lambda: "was rebuilt" in self.sick.log())
         self.wait_full(self.sick)
         self.check_all_equal(KEYS)
-        wait_until("the status tells of it", lambda: "has rebuilt its store" in said(self.cluster, "cluster", "status"))
+        wait_until("the status tells of it", lambda: "found damage in its store earlier" in said(self.cluster, "cluster", "status"))
 
     def test_a_node_whose_manifest_rots_keeps_serving_and_says_so(self):
         wait_status(self.cluster, "it converges", lambda now: now["converged"])

@@ -66,7 +66,7 @@ class GiveUp(unittest.TestCase):
         self.assert_refused(1, "waiting does not help", gyre(cluster, "cluster", "can-restart", first.address, "--wait"))
 
         dead.start()
-        self.assertEqual(dead.process.wait(30), 1)
+        self.assertEqual(dead.process.wait(30), 3)
         dead.process = None
         self.assertIn("never joins again", dead.log_tail(5))
 

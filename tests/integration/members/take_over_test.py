@@ -81,7 +81,7 @@ class TakeOver(unittest.TestCase):
     def assert_lost_side_exits(self, cluster):
         self.start_lost_side(cluster, ignore_take_over=False)
         for node in cluster.nodes[1:]:
-            self.assertEqual(node.process.wait(60), 1)
+            self.assertEqual(node.process.wait(60), 3)
             self.assertIn("--cluster.ignore_take_over=true", node.log_tail(1))
             node.close()
 

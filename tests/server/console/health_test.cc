@@ -58,7 +58,7 @@ TEST(Health, AdvisesZonesIfThoseBlockTheFormation) {
     return std::string(text);
   };
   EXPECT_THAT(advice(), testing::StartsWith("Start the other nodes"));
-  cluster.status.set_formation_obstacle("No cluster is formed. Set node.zone = \"a\" at db1:7401.");
+  cluster.status.set_formation_needs_zones(true);
   EXPECT_THAT(advice(), testing::StartsWith("Set node.zone on those nodes"));
 }
 
@@ -73,7 +73,7 @@ TEST(Health, CommandsOfALocalClusterNameItsDirectory) {
   };
   EXPECT_EQ(advice("/src/gyre/.local/node-1/data"), "deploy/local start 3");
   EXPECT_EQ(advice("/srv/my cluster/node-1/data"), "deploy/local start 3 --dir '/srv/my cluster'");
-  EXPECT_EQ(advice(""), "deploy/local start 3") << "a node of 0.6 does not report its directory";
+  EXPECT_EQ(advice(""), "deploy/local start 3") << "the node has sent no statistics";
 }
 
 TEST(Health, OneNodeDownMakesASingleCopyUnreadable) {
@@ -204,29 +204,26 @@ TEST(Health, TheStableCutCountsOnlyWhenItIsStuck) {
   EXPECT_EQ(Gist(cluster), "degraded tombstones");
   cluster.node(1).set_state_ms(5000);
   EXPECT_EQ(Gist(cluster), "healthy") << "the node has just started";
-  cluster.HoldCutBack(3, "its clock is behind");
+  cluster.HoldCutBack(3, "its clock is behind", v1::CutBlocker::CLOCK_BEHIND);
   EXPECT_EQ(Gist(cluster), "healthy tombstones");
 }
 
 TEST(Health, TheConsequencesOfAnOutageAreNoFurtherFaults) {
-  for (const bool tells_suspension : {true, false}) {
-    MadeUpCluster cluster(3);
-    cluster.status.mutable_stable_cut()->set_lag_ms(7'200'000);
-    cluster.HoldCutBack(3, "it has not compared with all replicas");
-    cluster.Lasts(1, "unequal", 7'200'000);
-    if (tells_suspension) cluster.SetMetric(1, "gyre_stable_cut_is_suspended", 1);
-    cluster.Kill(3);
-    EXPECT_EQ(Gist(cluster), "degraded down");
+  MadeUpCluster cluster(3);
+  cluster.status.mutable_stable_cut()->set_lag_ms(7'200'000);
+  cluster.HoldCutBack(3, "it has not compared with all replicas");
+  cluster.Lasts(1, "unequal", 7'200'000);
+  cluster.Kill(3);
+  EXPECT_EQ(Gist(cluster), "degraded down");
 
-    cluster.node(3).set_state(v1::Node::UP);
-    const auto gist_after = [&](uint64_t ms) {
-      tells_suspension ? cluster.Lasts(1, "undisturbed", ms) : cluster.node(3).set_state_ms(ms);
-      return Gist(cluster);
-    };
-    EXPECT_EQ(gist_after(20'000), "healthy");
-    EXPECT_EQ(gist_after(300'000), "healthy tombstones");
-    EXPECT_EQ(gist_after(3'600'001), "degraded tombstones unequal");
-  }
+  cluster.node(3).set_state(v1::Node::UP);
+  const auto gist_after = [&](uint64_t ms) {
+    cluster.Lasts(1, "undisturbed", ms);
+    return Gist(cluster);
+  };
+  EXPECT_EQ(gist_after(20'000), "healthy");
+  EXPECT_EQ(gist_after(300'000), "healthy tombstones");
+  EXPECT_EQ(gist_after(3'600'001), "degraded tombstones unequal");
 }
 
 TEST(Health, AMemberThatWasDeclaredDeadExplainsNoStalledCut) {
@@ -238,13 +235,11 @@ TEST(Health, AMemberThatWasDeclaredDeadExplainsNoStalledCut) {
 }
 
 TEST(Health, TheClockCheckAfterALongStopIsRoutine) {
-  for (const auto kind : {v1::CutBlocker::ROUTINE, v1::CutBlocker::UNTOLD}) {
-    MadeUpCluster cluster(3);
-    cluster.status.mutable_stable_cut()->set_lag_ms(600'000);
-    cluster.node(1).set_state_ms(5000);
-    cluster.HoldCutBack(1, "it has started after a long stop, and checks its clock", kind);
-    EXPECT_EQ(Gist(cluster), "healthy") << kind;
-  }
+  MadeUpCluster cluster(3);
+  cluster.status.mutable_stable_cut()->set_lag_ms(600'000);
+  cluster.node(1).set_state_ms(5000);
+  cluster.HoldCutBack(1, "it has started after a long stop, and checks its clock");
+  EXPECT_EQ(Gist(cluster), "healthy");
 }
 
 TEST(Health, AnUnusualBlockerWarnsAtOnceWhateverItsText) {
@@ -281,7 +276,7 @@ TEST(Health, WarningsLeaveItHealthyUntilTheyAreUrgent) {
   cluster.status.set_last_backup_ms(1);
   cluster.facts(1).set_damage_met(1);
   cluster.facts(2).set_rows_healed(1);
-  cluster.facts(3).set_version("0.4.0");
+  cluster.facts(3).set_version("0.7.0");
   cluster.AddNode();
   cluster.SetMetric(2, "gyre_certificate_expiry_seconds", kNowS + 864'000);
   EXPECT_EQ(Gist(cluster), "healthy past-damage healed certificate backup waiting versions");
@@ -362,12 +357,6 @@ TEST(Health, ANewcomerThatWasTurnedBackIsWaitedForWhileItHandsOver) {
   MadeUpCluster cluster(3);
   cluster.AddNode().mutable_facts()->set_dropping(true);
   EXPECT_EQ(Gist(cluster), "recovering leaving");
-}
-
-TEST(Health, ANodeThatHasLeftCannotCallTheClusterHealthy) {
-  MadeUpCluster cluster(3);
-  cluster.topology().set_answered_by(MadeUpCluster::Id(4));
-  EXPECT_EQ(Gist(cluster), "degraded asked-leaver");
 }
 
 TEST(Health, TheAdviceForADeadMemberGivesUpNoOtherNode) {

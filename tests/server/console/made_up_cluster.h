@@ -42,11 +42,12 @@ struct MadeUpCluster {
     added.set_weight(1);
     added.set_state_ms(86'400'000);
     facts(number).set_layout_epoch(1);
-    facts(number).set_version("0.5.0");
+    facts(number).set_version("0.8.0");
     facts(number).set_keys(1200);
     facts(number).set_keys_exact(true);
     facts(number).set_occupied_bytes(48 << 10);
     reports[added.id()].answered_ms = kNowMs;
+    Lasts(number, "undisturbed", added.state_ms());
     return added;
   }
   v1::Keyspace& AddKeyspace(const std::string& name, uint32_t n) {
@@ -72,7 +73,7 @@ struct MadeUpCluster {
     advice.set_problem("The advice.");
     advice.set_command(command + " " + Id(number));
   }
-  void HoldCutBack(int number, const std::string& why, v1::CutBlocker::Kind kind = v1::CutBlocker::UNTOLD) {
+  void HoldCutBack(int number, const std::string& why, v1::CutBlocker::Kind kind = v1::CutBlocker::ROUTINE) {
     v1::CutBlocker& blocker = *status.mutable_stable_cut()->add_blocked_by();
     blocker.set_node(Id(number));
     blocker.set_why(why);

@@ -1,4 +1,4 @@
-// Regions on the wire, and what programs of 0.4 get to see of them.
+// Regions on the wire.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -30,7 +30,7 @@ TEST(RegionsOnWire, AnOlderNodeFindsNoMembersInTheLayout) {
   EXPECT_EQ(wire.members_size(), 0);
 }
 
-TEST(RegionsOnWire, AnOlderSdkSeesOneRegionAndAnOlderStatusNoRing) {
+TEST(RegionsOnWire, TheTopologyListsDistantNodesApart) {
   const Layouts layouts = {.view = *MakeView(*WithMembers(Shop(), Joining("west", {W4}))),
                            .other = *MakeView(Shop()),
                            .reads_other = true};
@@ -46,21 +46,15 @@ TEST(RegionsOnWire, AnOlderSdkSeesOneRegionAndAnOlderStatusNoRing) {
   EXPECT_EQ(topology.distant_nodes_size(), 4);
   ASSERT_EQ(topology.serving_ring_size(), 3);
   EXPECT_EQ(topology.serving_ring(0).id(), ToString(W1));
-
-  HideRingOfRegions(status);
-  EXPECT_EQ(status.topology().nodes_size(), 8);
-  for (const v1::Node& node : status.topology().nodes()) EXPECT_EQ(node.tokens_size(), 0);
-  EXPECT_EQ(status.other_ring_size(), 0);
 }
 
 TEST(RegionsOnWire, AClusterWithoutThemSaysNoWord) {
   v1::ClusterStatusReply status = StatusAt(E1, {*MakeView(Unnamed())});
-  HideRingOfRegions(status);
   EXPECT_EQ(status.topology().nodes(0).tokens_size(), 16);
   EXPECT_THAT(status.DebugString(), testing::Not(testing::HasSubstr("region")));
 }
 
-TEST(RegionsOnWire, OnlyANewProgramMayPlanThem) {
+TEST(RegionsOnWire, ChangesOfRegionsSurviveTheWire) {
   const ClusterState::Known known = {{W4, {.id = W4, .region = "west"}}};
   const MemberChanges placing = {.placements = {{"c*", {{"west", 0}}, "east", false}, {"d"}}};
   const std::pair<Layout, MemberChanges> rows[] = {{Shop(), placing},
@@ -70,8 +64,6 @@ TEST(RegionsOnWire, OnlyANewProgramMayPlanThem) {
   for (const auto& [layout, changes] : rows) {
     v1::MemberChanges wire;
     FromMemberChanges(changes, wire);
-    EXPECT_TRUE(absl::IsFailedPrecondition(ToMemberChanges(**MakeView(layout), known, wire).status()));
-    wire.set_knows_regions(true);
     EXPECT_EQ(ToMemberChanges(**MakeView(layout), known, wire).value(), changes);
   }
 }

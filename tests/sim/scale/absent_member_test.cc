@@ -167,26 +167,16 @@ TEST_F(AbsentMember, HellosFromBeforeTheLossProveNothing) {
   EXPECT_TRUE(core().acceptor().forgot());
 }
 
-TEST_F(AbsentMember, BesideAnOlderReleaseAllMembersMustAnswer) {
-  cluster.control(kStranger).SetRelease(feature::kVotesByRange.since - 1);
-  cluster.Run(Seconds(2));
-  ReplaceDiskWithout(kStranger);
-  EXPECT_FALSE(core().replica().refilling());
-  EXPECT_EQ(VotesIn("locks"), Ranges{});
-}
-
 TEST(AbsentMembers, ARebuildWaitsOnlyForNeighboursAndAMajority) {
   const Layouts layouts = {.view = *MakeView(EvenRing(12))};
-  const auto may_rebuild = [&](const std::set<uint64_t>& away, ReleaseLevel level = kOwnLevel) {
+  const auto may_rebuild = [&](const std::set<uint64_t>& away) {
     ClusterStatistics statistics;
-    for (uint64_t id = 1; id <= 12; ++id)
-      statistics[NodeId{id}] = {.up = !away.contains(id), .version = FirstVersionAt(level)};
+    for (uint64_t id = 1; id <= 12; ++id) statistics[NodeId{id}] = {.up = !away.contains(id)};
     return ClusterObstacleToRebuild(NodeId{3}, layouts, statistics).empty();
   };
   EXPECT_TRUE(may_rebuild({6, 7, 8, 9}));
   EXPECT_FALSE(may_rebuild({6, 7, 8, 9, 10})) << "the others could choose no layout";
   EXPECT_FALSE(may_rebuild({5}));
-  EXPECT_FALSE(may_rebuild({6}, 3));
 }
 
 }  // namespace

@@ -130,18 +130,5 @@ TEST(LargeRing, ANodeThatStartsLearnsTheCountsOfAMemberThatIsDown) {
   EXPECT_EQ(cluster.control(5).membership().known().at(NodeId{1}).facts.rows, counts);
 }
 
-TEST(LargeRing, GossipIsNotBriefBesideAnOlderRelease) {
-  CalmCluster cluster(EvenRing(12));
-  cluster.control(3).SetRelease(feature::kBriefGossip.since - 1);
-  cluster.Run(Seconds(3));
-  std::set<bool> brief;
-  cluster.on_control = [&](size_t, size_t, const control::Message& message) {
-    brief.insert(std::get<control::Hello>(message.body).brief);
-    return true;
-  };
-  cluster.Run(Seconds(1));
-  EXPECT_EQ(brief, std::set{false});
-}
-
 }  // namespace
 }  // namespace gyre::sim

@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 #include <random>
 
-#include "ring/frozen_phrases.h"
 #include "storage/format/failure_reason.h"
 #include "tests/storage/causal/world.h"
 
@@ -36,7 +35,6 @@ TEST(ContextCodec, IsBoundToItsKeyAndKeyspace) {
     for (const auto& [keyspace, key] : {std::pair<uint32_t, const char*>{4, "card"}, {5, "cart"}, {4, ""}}) {
       const absl::Status status = DecodeContext(bytes, keyspace, key).status();
       EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument);
-      EXPECT_NE(std::string(status.message()).find(frozen::kForeignContext), std::string::npos) << status;
       EXPECT_EQ(FailureReasonOf(status), FailureReason::kForeignContext);
     }
   }

@@ -68,9 +68,8 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
   auto why = ObstaclesInLayout(info, ids, /*old=*/false);
   if (!why.ok() || !why->empty() || info.active_layouts <= 1) return why;
   if (!info.other_ring.empty()) return ObstaclesInLayout(info, ids, /*old=*/true);
-  why->push_back(
-      "data moves, and the asked node does not tell from where: ask one of 0.4.0 or later, or wait for gyre "
-      "cluster moves");
+  // The rebalance has ended while the node assembled its status.
+  why->push_back("data moves, and the status does not say from where; ask again");
   return why;
 }
 

@@ -11,7 +11,6 @@
 #include "client/cli/base/pause.h"
 #include "client/cli/cluster/automation/restart_check.h"
 #include "client/cli/cluster/automation/waiting.h"
-#include "ring/features.h"
 #include "ring/node_names.h"
 #include "storage/time/steady_now.h"
 
@@ -85,11 +84,7 @@ class StopClaiming {
       if (claimed_.erase(node.id) > 0 && node.stop_claimed_by != holder_ && !asked_.self)
         AdminFor(node).ReleaseStop(node.id, holder_).IgnoreError();
     }
-    if (!absl::IsUnimplemented(status)) return status;
-    warnings_ = {"nothing is claimed, because a member runs a release before " +
-                 FirstVersionAt(feature::kClaimedStops.since) +
-                 ". This is only the answer of can-restart, so stop no other node meanwhile"};
-    return absl::OkStatus();
+    return status;
   }
 
   // The nodes hold their claims for longer than was asked, so that all of --for is left at the end.
@@ -162,7 +157,7 @@ void ReleaseStops(Session& session, const ClaimFlags& flags) {
     const auto node = NodeMeant(all, word);
     const absl::Status status =
         node.ok() ? session.AdminOf(node->address).ReleaseStop(node->id, flags.holder) : node.status();
-    if (status.ok() || absl::IsUnimplemented(status)) {  // An older node has no claim.
+    if (status.ok()) {
       ids.insert(node->id);
     } else {
       failure.Update(status);

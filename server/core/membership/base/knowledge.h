@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "ring/features.h"
 #include "server/core/membership/base/address_book.h"
 #include "server/core/membership/base/failure_detector.h"
 #include "server/core/membership/base/moves.h"
@@ -34,9 +33,6 @@ struct Knowledge {
   bool IsVoter() const;
   // By this node's rounds of gossip, which come no faster than the clock.
   bool HasRunFor(Micros time) const;
-  // Each member has told a version with the feature, and no other node one without it. Nodes that are given
-  // up do not count. REQUIRES: view().
-  bool AllHave(const Feature& feature) const;
 
   AddressBook book;
   FailureDetector detector;

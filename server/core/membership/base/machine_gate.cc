@@ -47,7 +47,6 @@ const std::string& MachineGate::ObstacleToForming(const Known& known) {
     members.push_back({.id = id, .zone = info.zone, .weight = info.weight});
   const std::optional<Colocation> found = DeclaredColocation(FirstLayout(std::move(members)), labels);
   if (!found) return obstacle;
-  // Release 0.5 searches this text for frozen::kSetZones (ring/frozen_phrases.h).
   obstacle = "No cluster is formed, because with these zones " + found->problem + ". Set";
   for (const auto& [node, zone] : found->zones)
     obstacle += " node.zone = \"" + zone + "\" at " + known.at(node).peer_address + ",";

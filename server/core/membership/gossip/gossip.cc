@@ -161,8 +161,7 @@ void Gossip::TellSome(Now now, bool answer_wanted, MembershipOutbox& out) {
   }
 
   const Layout& layout = known_.view()->layout;
-  brief_ = (IsLarge(layout) || layout.members.size() * layout.keyspaces.size() > kCountsInRound) &&
-           known_.AllHave(feature::kBriefGossip);
+  brief_ = IsLarge(layout) || layout.members.size() * layout.keyspaces.size() > kCountsInRound;
   const control::Hello hello = brief_ ? HelloWithNews(now, answer_wanted) : MakeHello(answer_wanted);
   for (const NodeId id : round.tell) {
     // A node that has just started has missed the earlier news, and has no counts.

@@ -18,10 +18,9 @@ void LayoutCheck::Heard(NodeId from, const control::Hello& hello) {
 
 void LayoutCheck::Round() {
   if (!known_.view()) return;
-  const bool may_ask_fewer = known_.lane.forgot && known_.AllHave(feature::kVotesByRange);
-  verdict_ = !may_ask_fewer ? Witnesses::kAllMembers
-             : missed_none_ ? Witnesses::kNeighbours
-                            : Witnesses::kReplicas;
+  verdict_ = !known_.lane.forgot ? Witnesses::kAllMembers
+             : missed_none_      ? Witnesses::kNeighbours
+                                 : Witnesses::kReplicas;
 }
 
 }  // namespace gyre

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ring/features.h"
 #include "server/core/layout/shared_machines.h"
 #include "storage/format/failure_reason.h"
 
@@ -18,7 +19,8 @@ class ColocationTest : public testing::Test {
   void Make(const std::string& machines, const std::string& zones, bool declared = true) {
     statistics_.clear();
     for (size_t i = 0; i < machines.size(); ++i)
-      statistics_[NodeId{i + 1}] = {.up = true, .version = "0.6.0", .machine = {Word(machines[i]), declared}};
+      statistics_[NodeId{i + 1}] = {
+          .up = true, .version = FirstVersionAt(kOwnLevel), .machine = {Word(machines[i]), declared}};
     std::vector<FirstMember> members;
     members.reserve(zones.size());
     for (size_t i = 0; i < zones.size(); ++i) members.push_back({NodeId{i + 1}, Word(zones[i])});

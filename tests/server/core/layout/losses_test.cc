@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/membership/agreement/change.h"
 #include "server/core/membership/base/codec.h"
@@ -27,7 +28,7 @@ Layouts Active(Layout layout) { return {.view = *MakeView(std::move(layout))}; }
 
 ClusterStatistics OnlyUp(std::initializer_list<NodeId> nodes) {
   ClusterStatistics statistics;
-  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.6.0"};
+  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = FirstVersionAt(kOwnLevel)};
   return statistics;
 }
 

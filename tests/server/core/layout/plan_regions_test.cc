@@ -62,8 +62,7 @@ TEST(PlanRegions, ANewRegionMovesNoRowsAndVotesOnlyAfterwards) {
   // They fetch nothing, but must learn the stable cut.
   EXPECT_THAT(GainersOf(*Seen(Unnamed()), *Seen(plan.next)), ElementsAre(W1, W2, W3));
   EXPECT_EQ(CopiesOfLast(plan.next), "default=3");
-  EXPECT_THAT(plan.warnings,
-              ElementsAre(HasSubstr("'west' is new"), HasSubstr("cannot watch"), HasSubstr("third site")));
+  EXPECT_THAT(plan.warnings, ElementsAre(HasSubstr("'west' is new"), HasSubstr("third site")));
   EXPECT_EQ(plan.region_losses.back(),
             "Losing west would stop changes of members and keyspaces (no majority left).");
 }

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ring/features.h"
 #include "tests/server/core/layout/plans.h"
 
 namespace gyre {
@@ -14,7 +15,7 @@ using testing::HasSubstr;
 // A, B and C, with a linearizable keyspace. D is no member.
 struct Rebuilds : testing::Test {
   Rebuilds() {
-    for (const NodeId node : {A, B, C, D}) said[node] = {.up = true, .version = "0.6.0"};
+    for (const NodeId node : {A, B, C, D}) said[node] = {.up = true, .version = FirstVersionAt(kOwnLevel)};
   }
   void ReplaceC() {
     before = *MakeView(layout);
@@ -110,7 +111,7 @@ TEST_F(Rebuilds, GoBeforeARebalanceThatCannotEnd) {
   ReplaceC();
   said[D].awaited_rebuilds = {C};
   EXPECT_EQ(ObstacleOf(C), "");
-  said[D] = {.up = true, .version = "0.6.0", .step = MoveStep::kAck};
+  said[D] = {.up = true, .version = FirstVersionAt(kOwnLevel), .step = MoveStep::kAck};
   said[A].awaited_rebuilds = {A};
   EXPECT_THAT(ObstacleOf(A), HasSubstr("node 0000000000000004 still fetches"));
   said[D].step = MoveStep::kSync;

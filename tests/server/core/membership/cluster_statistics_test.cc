@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "ring/features.h"
 #include "server/core/layout/losses.h"
 
 namespace gyre {
@@ -16,7 +17,7 @@ struct CutLinks : testing::Test {
   static constexpr Sight kOnlyHeard = {.suspected = false};
   CutLinks() {
     for (const NodeId node : {a, b, c}) {
-      known[node].facts.version = "0.6.0";
+      known[node].facts.version = FirstVersionAt(kOwnLevel);
       sights[node] = {.up = true, .suspected = false};
     }
   }

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "ring/features.h"
 #include "tests/server/core/membership/moving_cluster.h"
 
 namespace gyre {
@@ -27,7 +28,7 @@ bool Is(const control::Message& message) {
 
 struct Losing : Moving {
   explicit Losing(int strangers = 1, int members = 3) : Moving(strangers, members) {
-    for (int i = 0; i < size(); ++i) Runs(i, "0.6.0");
+    for (int i = 0; i < size(); ++i) Runs(i, FirstVersionAt(kOwnLevel));
   }
   void Runs(int i, const std::string& version) {
     (*this)[i].SetFacts({.version = version});
@@ -36,7 +37,7 @@ struct Losing : Moving {
   void Restart(int i) {
     if (up(i)) Crash(i);
     Start(i);
-    (*this)[i].SetFacts({.version = "0.6.0"});
+    (*this)[i].SetFacts({.version = FirstVersionAt(kOwnLevel)});
   }
   // And the others have noticed.
   void Die(std::initializer_list<int> nodes) {

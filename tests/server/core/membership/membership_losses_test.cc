@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "ring/features.h"
 #include "tests/server/core/membership/losing_cluster.h"
 
 namespace gyre {
@@ -143,7 +144,7 @@ TEST(LastVersion, OfAMemberThatIsDownOutlivesRestartsOfAllOthers) {
   EXPECT_EQ(c[1].known().at(IdOf(2)).facts.version, "0.4.0");
   c.Restart(2);
   c.Run(Seconds(2));
-  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, "0.6.0");
+  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, FirstVersionAt(kOwnLevel));
 }
 
 TEST(LastVersion, IsNotErasedByNewsWithoutOne) {

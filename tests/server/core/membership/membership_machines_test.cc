@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "ring/frozen_phrases.h"
 #include "server/core/membership/base/address_book.h"
 #include "server/core/membership/base/machine_gate.h"
 
@@ -64,7 +63,7 @@ TEST(MachineGate, HoldsBackOnlyDeclaredMachinesWithoutZones) {
   EXPECT_EQ(gate.ObstacleToForming(known), "");
   known[{4}].machine.declared = true;
   EXPECT_THAT(gate.ObstacleToForming(known), testing::HasSubstr("node.zone = \"a\" at peer-4, and restart"));
-  EXPECT_THAT(gate.ObstacleToForming(known), testing::HasSubstr(frozen::kSetZones));
+  EXPECT_THAT(gate.ObstacleToForming(known), testing::HasSubstr("Set node.zone"));
 
   const auto base = *MakeView(FirstLayout({{{1}, "a"}, {{2}, "b"}, {{3}, "c"}}));
   for (int i = 0; i < 2; ++i) EXPECT_FALSE(gate.MayJoin(*base, {.add = {{{4}, ""}}}, known));
