@@ -61,8 +61,6 @@ install(DIRECTORY ${gyre_headers}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPO
 
 # For clients in other languages.
 set(gyre_share ${CMAKE_INSTALL_DATADIR}/gyre)
-# The example clients in Python and Node use these paths, and so do the programs that are based on them.
-install(FILES proto/kv.proto proto/admin.proto DESTINATION ${gyre_share}/proto COMPONENT dev)
 # Protobuf registers files by path, and applications have a proto/admin.proto of their own.
 foreach(stem kv admin)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/proto/${stem}.proto)

@@ -21,7 +21,15 @@ add_custom_command(
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
   DEPENDS ${proto_files}
   VERBATIM)
-add_custom_target(integration_stubs ALL DEPENDS ${made})
+# The example clients use the .proto files under the paths at which they are installed.
+set(installed_protos ${PROJECT_BINARY_DIR}/made/gyre/v1/kv.proto ${PROJECT_BINARY_DIR}/made/gyre/v1/admin.proto)
+add_custom_command(
+  OUTPUT ${stubs}/gyre/v1/kv_pb2.py
+  COMMAND protobuf::protoc -I ${PROJECT_BINARY_DIR}/made --python_out=${stubs} --grpc_out=${stubs}
+          --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_python_plugin> ${installed_protos}
+  DEPENDS ${installed_protos}
+  VERBATIM)
+add_custom_target(integration_stubs ALL DEPENDS ${made} ${stubs}/gyre/v1/kv_pb2.py)
 
 # The answers of a thousand nodes, for console_test.py and tests/bench/console.
 add_executable(large_cluster programs/large/main.cc)

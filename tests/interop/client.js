@@ -13,10 +13,10 @@ const grpc = require(path.join(modules, '@grpc/grpc-js'));
 const loader = require(path.join(modules, '@grpc/proto-loader'));
 const protobuf = require(path.join(modules, 'protobufjs'));
 
-const loaded = loader.loadSync(['proto/kv.proto', 'proto/admin.proto'], {
+const loaded = loader.loadSync(['gyre/v1/kv.proto', 'gyre/v1/admin.proto'], {
   includeDirs: [protoRoot], keepCase: true, longs: String, enums: String, defaults: true, oneofs: true});
 const gyre = grpc.loadPackageDefinition(loaded).gyre.v1;
-const Refusal = protobuf.loadSync(path.join(protoRoot, 'proto/kv.proto')).lookupType('gyre.v1.Refusal');
+const Refusal = protobuf.loadSync(path.join(protoRoot, 'gyre/v1/kv.proto')).lookupType('gyre.v1.Refusal');
 const credentials = grpc.credentials.createSsl(...[ca, key, certificate].map((f) => fs.readFileSync(f)));
 
 const ATTEMPTS = 8;

@@ -15,7 +15,7 @@ import weakref
 
 import grpc
 from grpc import StatusCode
-from proto import admin_pb2, admin_pb2_grpc, kv_pb2, kv_pb2_grpc
+from gyre.v1 import admin_pb2, admin_pb2_grpc, kv_pb2, kv_pb2_grpc
 
 ATTEMPTS = 8
 ATTEMPT_SECONDS = 3

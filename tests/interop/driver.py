@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import client
 import grpc
-from proto import kv_pb2_grpc
+from gyre.v1 import kv_pb2_grpc
 
 
 def outcome(call):

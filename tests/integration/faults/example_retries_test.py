@@ -22,6 +22,7 @@ from secured import SecuredCluster
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SOURCE = ROOT / "tests" / "interop"
 INSTALLED = pathlib.Path(os.environ["TEST_STUBS"]).parent / "interop"
+PROTOS = INSTALLED.parents[1] / "made"
 LANGUAGES = ("python", "node")
 ATTEMPTS, ATTEMPT_MS, LIMIT_MS = 8, 3000, 1000  # as in the examples
 
@@ -149,7 +150,7 @@ class ExampleRetries(ClusterTest):
         user = self.cluster.admin
         files = [self.cluster.authority.path(name) for name in ("ca.pem", f"{user}.pem", f"{user}-key.pem")]
         commands = {"python": [sys.executable, "-B", SOURCE / "driver.py", endpoints, *files],
-                    "node": ["node", SOURCE / "driver.js", endpoints, ROOT, *files, INSTALLED / "node_modules"]}
+                    "node": ["node", SOURCE / "driver.js", endpoints, PROTOS, *files, INSTALLED / "node_modules"]}
         stdin = json.dumps(calls, default=lambda data: base64.b64encode(data).decode()).encode()
         result = run(commands[language], stdin, 90, {**ENVIRONMENT, "PYTHONPATH": os.environ["TEST_STUBS"]})
         self.assertEqual(result.code, 0, result)

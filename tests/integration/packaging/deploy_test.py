@@ -141,7 +141,7 @@ class DebianPackages(unittest.TestCase):
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
                      "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.8", "lib/pkgconfig/gyre.pc",
-                     "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/proto/kv.proto",
+                     "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/gyre/v1/kv.proto",
                      "share/gyre/gyre/v1/admin.proto", "share/gyre/openapi.yaml", "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)
 

@@ -13,6 +13,7 @@ from secured import SecuredCluster
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
 SOURCE = os.path.join(ROOT, "tests", "interop")
 INSTALLED = os.path.join(os.environ["TEST_STUBS"], "..", "interop")
+PROTOS = os.path.join(os.environ["TEST_STUBS"], "..", "..", "made")
 
 
 class Interop(ClusterTest):
@@ -35,7 +36,7 @@ class Interop(ClusterTest):
         install(SOURCE, INSTALLED)
         authority, user = self.cluster.authority, self.cluster.admin
         for node in self.nodes:
-            result = run(["node", os.path.join(SOURCE, "client.js"), f"{self.dead},{node.address}", ROOT, authority.path("ca.pem"),
+            result = run(["node", os.path.join(SOURCE, "client.js"), f"{self.dead},{node.address}", PROTOS, authority.path("ca.pem"),
                           authority.path(user + ".pem"), authority.path(user + "-key.pem"),
                           os.path.join(INSTALLED, "node_modules")], seconds=60)
             self.assertEqual(result.code, 0, result)
