@@ -1,6 +1,7 @@
 // Sends a write to its replicas, counts their acknowledgements, and stores hints.
 #include "server/core/coordinator/replicator.h"
 
+#include <algorithm>
 #include <bit>
 #include <cassert>
 #include <utility>
@@ -31,6 +32,12 @@ void Replicator::SendTo(const Turn& turn, int slot) {
   const NodeId node = route_.replicas[slot];
   // A node that is shutting down no longer counts as up, but still serves the calls that began before.
   if (!turn.Up(node) && !env_.restarts.WaitsFor(node, op_)) {
+    has_skipped_node_ = true;
+    quorum_.No(slot);
+    return;
+  }
+  // A new layout has made a replica of this fallback. Its reply could be the one for the hint.
+  if (FindUncounted(node) != nullptr) {
     quorum_.No(slot);
     return;
   }
@@ -42,7 +49,43 @@ void Replicator::SendTo(const Turn& turn, int slot) {
           .row_key = row_key_, .record = record_, .cut = cut_, .hint_for = route_.replicas.hint_for(slot)});
 }
 
+void Replicator::SendToFallbacks(const Turn& turn, const ReplicaSet& holders) {
+  for (int slot = 0; slot < holders.size(); ++slot) {
+    const NodeId node = holders[slot];
+    const NodeId hint_for = holders.hint_for(slot);
+    if (!hint_for || turn.layouts.GaveUp(hint_for)) continue;
+    if (turn.IsFar(node)) {  // No quorum needs this copy, so it must not add to a congested link.
+      LinkPace& pace = turn.PaceOf(node);
+      if (pace.IsLate(turn.now.steady) || !pace.Admits()) continue;
+      pace.Spend(row_key_.size() + record_->size());
+    }
+    uncounted_.push_back({node, hint_for});
+    ++fallbacks_awaited_;
+    turn.Send(node, op_,
+              peer::StoreRow{.row_key = row_key_, .record = record_, .cut = cut_, .hint_for = hint_for});
+  }
+}
+
+Replicator::UncountedFallback* Replicator::FindUncounted(NodeId node) {
+  for (UncountedFallback& fallback : uncounted_) {
+    if (fallback.node == node) return &fallback;
+  }
+  return nullptr;
+}
+
+bool Replicator::FallbackHasHintFor(NodeId replica) const {
+  return std::ranges::any_of(uncounted_, [&](const UncountedFallback& fallback) {
+    return fallback.hint_for == replica && fallback.stored == true;
+  });
+}
+
 void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code) {
+  if (UncountedFallback* const fallback = FindUncounted(from)) {
+    if (fallback->stored) return;
+    fallback->stored = code == absl::StatusCode::kOk;
+    --fallbacks_awaited_;
+    return;
+  }
   const int slot = route_.replicas.SlotOf(from);
   if (slot < 0) return;
   if (code == absl::StatusCode::kOk) {
@@ -69,7 +112,7 @@ void Replicator::StoreHints(const Turn& turn, bool coordinates_as_fallback) cons
   assert(quorum_.replicas() == route_.replicas.size());
   for (int slot = 0; slot < quorum_.replicas(); ++slot) {
     const NodeId target = route_.replicas.primary(slot);
-    if (quorum_.SaidYes(slot) || target == turn.self) continue;
+    if (quorum_.SaidYes(slot) || target == turn.self || FallbackHasHintFor(target)) continue;
     // A primary replica has the row, so its hint is only a marker. A fallback's hint must hold the record.
     env_.replica.Owe(turn, target, row_key_, coordinates_as_fallback ? record_ : EmptyRecord());
   }

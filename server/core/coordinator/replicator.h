@@ -2,7 +2,9 @@
 // that did not acknowledge it.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "server/core/coordinator/op_env.h"
 #include "server/core/coordinator/write_route.h"
@@ -23,6 +25,9 @@ class Replicator {
   // Sends the record to all other nodes of the route. `cut` is the stable cut under which the record was
   // made.
   void Start(const Turn& turn, RecordBytes record, uint64_t cut);
+  // For a strict write, after Start: sends the record to the fallbacks in `holders`, as hints. Their replies
+  // never count towards W.
+  void SendToFallbacks(const Turn& turn, const ReplicaSet& holders);
   void OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code);
   // To be called at each alarm while the verdict is pending.
   void SendDeferred(const Turn& turn);
@@ -31,19 +36,31 @@ class Replicator {
   // Once the verdict is in, copies that are still deferred are not sent, and count as failed.
   void DropDeferred();
   // Asks this node's Replica to store a hint for each other primary replica, unless that replica or its
-  // fallback has acknowledged. Strict and failed writes do so too. These hints never count towards W. If
+  // fallback has acknowledged. Failed writes do so too. These hints never count towards W. If
   // there is no room for one, anti-entropy repairs the replica.
   void StoreHints(const Turn& turn, bool coordinates_as_fallback) const;
 
   const WriteRoute& route() const { return route_; }
-  // REQUIRES for these three: Start was called.
+  // REQUIRES for these five: Start was called.
   const Quorum& quorum() const { return quorum_; }
+  // Whether a node of the route was down when its copy was to be sent.
+  bool has_skipped_node() const { return has_skipped_node_; }
+  // Includes the nodes of SendToFallbacks.
+  bool all_answered() const { return quorum_.all_answered() && fallbacks_awaited_ == 0; }
   size_t record_bytes() const { return record_->size(); }
   int fallback_acks() const;
   // A node that has answered RESOURCE_EXHAUSTED, if any.
   NodeId exhausted() const { return exhausted_; }
 
  private:
+  struct UncountedFallback {
+    NodeId node;
+    NodeId hint_for;
+    std::optional<bool> stored = {};  // unset until it has answered
+  };
+
+  UncountedFallback* FindUncounted(NodeId node);
+  bool FallbackHasHintFor(NodeId replica) const;
   void SendTo(const Turn& turn, int slot);
   bool AdmitToRemoteLink(const Turn& turn, int slot);
   void Defer(const Turn& turn, int slot, Micros delay);
@@ -59,6 +76,9 @@ class Replicator {
   NodeId exhausted_;
   Quorum::Slots deferred_ = 0;  // These get the record at the next alarm.
   Quorum::Slots resend_ = 0;    // These lack the record, and get it if the layout changes.
+  bool has_skipped_node_ = false;
+  uint8_t fallbacks_awaited_ = 0;  // of `uncounted_`
+  std::vector<UncountedFallback> uncounted_;
 };
 
 }  // namespace gyre

@@ -21,19 +21,9 @@ void StandIn(const Turn& turn, const View& view, Token token, Quorum::Slots slot
   }
 }
 
-}  // namespace
-
-ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
-                     std::string_view region) {
-  ReplicaSet readers = ReplicaSet::ToRead(*turn.reads(), AsRead(turn, keyspace), token, region);
-  if (!strict && !keyspace.strict) StandIn(turn, *turn.reads(), token, readers.first(), readers);
-  return readers;
-}
-
-ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
-                     std::string_view region) {
+ReplicaSet ChooseHolders(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool sloppy,
+                         std::string_view region) {
   ReplicaSet holders = ReplicaSet::ToWrite(*turn.view(), keyspace, token, region);
-  const bool sloppy = !strict && !keyspace.strict;
 
   // During a rebalance, `first()` has the slots of the newest layout's replicas, and `second()` those of the
   // previous layout's. A replica that is in both gets its fallback from the layout without the joining nodes,
@@ -50,6 +40,25 @@ ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
 
   if (sloppy) StandIn(turn, *turn.view(), token, holders.first() & ~from_previous, holders);
   return holders;
+}
+
+}  // namespace
+
+ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region) {
+  ReplicaSet readers = ReplicaSet::ToRead(*turn.reads(), AsRead(turn, keyspace), token, region);
+  if (!strict && !keyspace.strict) StandIn(turn, *turn.reads(), token, readers.first(), readers);
+  return readers;
+}
+
+ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region) {
+  return ChooseHolders(turn, keyspace, token, /*sloppy=*/!strict && !keyspace.strict, region);
+}
+
+ReplicaSet HoldersWithFallbacks(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
+                                std::string_view region) {
+  return ChooseHolders(turn, keyspace, token, /*sloppy=*/true, region);
 }
 
 int CountUp(const Turn& turn, const ReplicaSet& replicas, Quorum::Slots slots) {

@@ -7,8 +7,11 @@
 // - In a write, D stores the record as a hint for C, and its acknowledgement counts towards W.
 // - In a read, D counts towards R only if it holds the key in such a hint for C (Replica::FetchRow).
 //
-// A *strict* call or keyspace uses no fallbacks. Fallbacks are chosen when a call begins, and a write chooses
-// again if the layout changes. No fallback is added for a replica that fails or hangs during the call.
+// A *strict* call or keyspace counts only the primary replicas. D still stores the hint, but the write does
+// not wait for it, and no read asks D.
+//
+// Fallbacks are chosen when a call begins, and a sloppy write chooses again if the layout changes. No
+// fallback is added for a replica that fails or hangs during the call.
 //
 // With regions, only the replicas of the client's *quorum group* count (ring/replication.h), and only they
 // get fallbacks. Below, `region` is Origin::region, which selects that group.
@@ -33,6 +36,10 @@ ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
 // replicas. A replica that is down stays in the set if no fallback replaces it.
 ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
                      std::string_view region);
+
+// The same as for a sloppy write, even in a strict keyspace.
+ReplicaSet HoldersWithFallbacks(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
+                                std::string_view region);
 
 // How many nodes in `slots` are up.
 int CountUp(const Turn& turn, const ReplicaSet& replicas, Quorum::Slots slots);

@@ -181,6 +181,10 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   if (replaced_bytes_ != 0) env().replace_gate.KeepUntilDurable(replaced_bytes_);
   reservation_.Clear();
   replicator_.Start(turn, std::move(record), local_.cut());
+  if (replicator_.has_skipped_node() && request_.is_strict() && !request_.restores) {
+    replicator_.SendToFallbacks(
+        turn, HoldersWithFallbacks(turn, *request_.keyspace, request_.token, origin().region(turn)));
+  }
   CheckQuorum(turn);
 }
 
@@ -188,7 +192,7 @@ void WriteOp::OnStoreReply(const Turn& turn, NodeId from, uint64_t fence, const 
   if (!was_sent()) return;
   replicator_.OnReply(turn, from, fence, reply.code);
   if (stage_ == Stage::kReplicating) return CheckQuorum(turn);
-  if (replicator_.quorum().all_answered()) StoreHintsAndEnd(turn);
+  if (replicator_.all_answered()) StoreHintsAndEnd(turn);
 }
 
 void WriteOp::CheckQuorum(const Turn& turn) {
@@ -203,7 +207,7 @@ void WriteOp::CheckQuorum(const Turn& turn) {
     ReplyError(turn, WriteLost(quorum, replicator_.exhausted()));
   }
   replicator_.DropDeferred();
-  if (quorum.all_answered() || env().draining) return StoreHintsAndEnd(turn);
+  if (replicator_.all_answered() || env().draining) return StoreHintsAndEnd(turn);
   stage_ = Stage::kLingering;
   env().ops.Linger(turn, id(), replicator_.record_bytes());
 }

@@ -8,7 +8,7 @@
 //   4. Replicate stores the resulting record, and sends it to all other replicas (replicator.h).
 //   5. CheckQuorum replies to the client after W acknowledgements.
 //   6. The write lingers (op_table.h) for the remaining replicas. Then StoreHintsAndEnd leaves a hint for
-//      each that has not acknowledged, and repair/handoff.h delivers the hints.
+//      each that has not acknowledged and has no fallback, and repair/handoff.h delivers the hints.
 //
 // The *stable cut* is a timestamp up to which a replica has seen every write. It decides when tombstones may
 // be garbage-collected (replica/cuts.h).

@@ -29,6 +29,7 @@ struct WriteRequest {
   PutCall* put() { return std::get_if<PutCall>(&call); }
   const PutCall* put() const { return std::get_if<PutCall>(&call); }
   bool is_delete() const { return put() == nullptr; }
+  bool is_strict() const { return strict || keyspace->strict; }
   // Only puts: a repeated delete is recognised in linearizable keyspaces alone.
   bool is_retry() const { return !is_delete() && put()->retry; }
   const std::string& key() const {
