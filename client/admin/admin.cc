@@ -246,6 +246,7 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_conflict(keyspace.conflict);
   wire.set_ttl_ms(keyspace.ttl_ms);
   wire.set_strict(keyspace.strict);
+  request.set_sloppy(!keyspace.strict);
   wire.set_partition_until(keyspace.partition_until);
   wire.set_partition_bytes(keyspace.partition_bytes);
   AddCopiesToWire(RingCopiesOf(keyspace.copies), wire);

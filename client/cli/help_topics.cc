@@ -57,8 +57,8 @@ const std::vector<HelpTopic>& HelpTopics() {
         {"dot", "The id of one write."},
         {"linearizable", "Every read sees the latest write. Conditions, locks and counters need this."},
         {"sloppy",
-         "A quorum in which a fallback node may stand in for a replica that is down. A strict quorum counts "
-         "only the key's replicas."},
+         "A quorum in which a fallback node may stand in for a replica that is down. By default a quorum is "
+         "strict, and counts only the key's replicas."},
         {"hint", "A write stored for later delivery to a replica that missed it (hinted handoff)."},
         {"token, range", "Keys are hashed onto a ring. The nodes' tokens divide it into ranges."},
         {"layout",

@@ -266,20 +266,20 @@ void CheckHints(Checkup& checkup) {
            !checkup.Names("region-behind", node) &&
            its.lasting_ms >= std::min(kRoutineMs, static_cast<int64_t>(node.state_ms()) - kNoticedWithinMs);
   });
-  checkup.Add(
-      "hints", nodes, "is catching up on missed writes", "are catching up on missed writes",
-      [&](const v1::Node&) -> Finding {
-        uint64_t hints = 0;
-        for (const v1::Node* node : nodes) hints += owed[node->id()].hints;
-        return {
-            .severity = Severity::kRecovering,
-            .cause = "Other nodes have " + HumanCount(hints, "hint") + " left to deliver.",
-            .impact =
-                "Until then, reads with R = 1 can return older values. Other reads, and deletes, can miss a "
-                "write that a fallback has acknowledged, mainly if the replicas that have it do not answer.",
-            .steps = {{"Wait for that before you restart another node:", {kWaitForHealth}}},
-            .screens = {"hints"}};
-      });
+  checkup.Add("hints", nodes, "is catching up on missed writes", "are catching up on missed writes",
+              [&](const v1::Node&) -> Finding {
+                uint64_t hints = 0;
+                for (const v1::Node* node : nodes) hints += owed[node->id()].hints;
+                return {.severity = Severity::kRecovering,
+                        .cause = "Other nodes have " + HumanCount(hints, "hint") + " left to deliver.",
+                        .impact = std::string("Until then, reads with R = 1 can return older values.") +
+                                  (std::ranges::any_of(checkup.quorums, &Quorums::sloppy)
+                                       ? " Other reads, and deletes, can miss a write that a fallback has "
+                                         "acknowledged, mainly if the replicas that have it do not answer."
+                                       : ""),
+                        .steps = {{"Wait for that before you restart another node:", {kWaitForHealth}}},
+                        .screens = {"hints"}};
+              });
 }
 
 }  // namespace

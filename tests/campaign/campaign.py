@@ -209,6 +209,7 @@ def run(options, wanted):
         data = [os.path.join(path, "data") for path in disks.paths]
         settings = {"security": {"allow_insecure": True}, "storage": {"durability": options.durability}}
         with Cluster(NODES, settings, data, network=hosts) as cluster:
+            cluster.make_default_sloppy()  # the load mixes sloppy and strict calls
             library, reason = build_clock(cluster.directory) if wanted["clock"] else (None, None)
             possible, skipped = without_what_is_missing(wanted, hosts, library, reason)
             progress = Progress(os.path.join(cluster.directory, "faults.log"))

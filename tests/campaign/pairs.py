@@ -31,9 +31,9 @@ from pair_faults import draw_faults  # noqa: E402
 
 KEYSPACES = {
     "default": {},
-    "newest": {"conflict": "last-write-wins"},
-    "expiring": {"ttl_ms": 86_400_000, "strict": True},
-    "partitioned": {"partition_until": b"/"},
+    "newest": {"conflict": "last-write-wins", "sloppy": True},
+    "expiring": {"ttl_ms": 86_400_000},
+    "partitioned": {"partition_until": b"/", "sloppy": True},
     "exact": {"conflict": "linearizable"},
     "exact-partitioned": {"conflict": "linearizable", "partition_until": b"/"},
 }

@@ -39,7 +39,8 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   v1::PlanReply plan;
   v1::ApplyReply apply;
   std::vector<v1::MovesReply> moves;  // one after the other; the last one for ever
-  grpc::Status outcome;               // of plan, apply, abort, and previews of give-up and take-over
+  v1::Reason plan_reason = v1::REASON_UNTOLD;
+  grpc::Status outcome;  // of plan, apply, abort, and previews of give-up and take-over
   v1::PlanRequest planned;
   v1::ApplyRequest applied;
   std::vector<v1::ControlMovesRequest> controls;
@@ -68,7 +69,9 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
     *reply = status;
     return grpc::Status::OK;
   }
-  grpc::Status Plan(grpc::ServerContext*, const v1::PlanRequest* request, v1::PlanReply* reply) override {
+  grpc::Status Plan(grpc::ServerContext* context, const v1::PlanRequest* request,
+                    v1::PlanReply* reply) override {
+    context->AddTrailingMetadata("gyre-reason", v1::Reason_Name(plan_reason));
     planned = *request;
     *reply = plan;
     return outcome;

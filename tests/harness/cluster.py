@@ -509,12 +509,16 @@ class Cluster:
         where = [] if nodes == [] else ["--endpoints", self.endpoints(nodes)]
         return run([GYRE, *where, *arguments], stdin, seconds)
 
-    def create_keyspace(self, name, **fields):
+    def create_keyspace(self, name, sloppy=False, **fields):
         """Creates it at the first node, and returns when every running node knows it."""
-        request = admin_pb2.CreateKeyspaceRequest(keyspace=kv_pb2.Keyspace(name=name, **fields))
+        request = admin_pb2.CreateKeyspaceRequest(keyspace=kv_pb2.Keyspace(name=name, **fields), sloppy=sloppy)
         reply = self.nodes[0].admin.CreateKeyspace(request, timeout=CALL_SECONDS)
         self.wait_epoch(reply.layout_epoch)
         return reply
+
+    def make_default_sloppy(self):
+        request = admin_pb2.SetKeyspaceRequest(name="default", strict=False)
+        self.wait_epoch(self.nodes[0].admin.SetKeyspace(request, timeout=CALL_SECONDS).layout_epoch)
 
     def drop_keyspace(self, name):
         """Drops it, and returns when every running node knows that."""

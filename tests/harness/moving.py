@@ -74,8 +74,8 @@ def change(cluster, *arguments, nodes=None, seconds=240, flags=("--wait",)):
 class Load:
     """The set workload: unique keys, each written once with a quorum and then read again and again with one.
 
-    Where nodes come back while it runs it must be `strict`: else a fallback's hint counts for a write, which a read
-    need not meet before it is delivered.
+    In a sloppy keyspace it must be `strict` if nodes come back while it runs: else a fallback's hint counts for a
+    write, which a read need not meet before it is delivered.
     """
 
     names = itertools.count()  # a retry supersedes nothing, and so must not meet what another load wrote

@@ -133,7 +133,8 @@ void WarnOfSettings(const RestoreOptions& options, const Generation& generation,
     if (live->ttl_ms != saved.ttl_ms) flags += " --ttl " + DurationArgument(saved.ttl_ms);
     if (QuorumArgument(live->r) != QuorumArgument(saved.r)) flags += " --r " + QuorumArgument(saved.r);
     if (QuorumArgument(live->w) != QuorumArgument(saved.w)) flags += " --w " + QuorumArgument(saved.w);
-    if (live->strict != saved.strict) flags += saved.strict ? " --strict" : " --sloppy";
+    if (live->strict != saved.strict && !saved.linearizable())
+      flags += saved.strict ? " --strict" : " --sloppy";
     if (flags.empty()) continue;
     options.warn(
         absl::StrCat("keyspace ", saved.name,

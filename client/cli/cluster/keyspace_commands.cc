@@ -28,7 +28,7 @@ struct KeyspaceFlags {
   std::string w;
   std::string conflict = "siblings";
   std::string ttl;
-  bool strict = false;
+  bool strict = true;
   bool sure = false;
   bool if_not_exists = false;
   std::string partition_until;
@@ -156,6 +156,7 @@ void TellExisting(Session& session, KeyspaceInfo wanted) {
   if (wanted.copies.empty() && found->copies.size() == 1)
     wanted.copies = {{found->copies.front().region, wanted.n}};
   wanted.id = found->id;
+  if (found->conflict == "linearizable") wanted.strict = found->strict;  // It has no effect there.
   const Json has = KeyspaceJson(*found);
   const Json wants = KeyspaceJson(wanted);
   Json fields = has;
@@ -199,7 +200,7 @@ void AddKeyspaceRules(CLI::App& command, KeyspaceFlags& flags, bool creates) {
   add("--ttl", flags.ttl, "DURATION", "Expire values after this long, such as 7d; 0s means never", "0s");
   command.add_flag("--strict,!--sloppy", flags.strict,
                    std::string("Count only a key's own replicas, or fallback nodes too") +
-                       (creates ? " (default --sloppy)" : ""));
+                       (creates ? " (default --strict)" : ""));
 }
 
 void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {

@@ -85,7 +85,7 @@ struct KeyspaceInfo {
   std::optional<Replicas> w = {};
   std::string conflict = "siblings";  ///< or "last-write-wins", or "linearizable"
   uint64_t ttl_ms = 0;                ///< 0: values do not expire by themselves
-  bool strict = false;                ///< only primary replicas count, whatever a call says
+  bool strict = true;                 ///< only primary replicas count; false: fallbacks, too
   /// A delimiter of 1 to 16 bytes. Keys that are equal up to and including its first occurrence form a
   /// partition, and are stored together in key order. It cannot be changed later.
   std::string partition_until = {};

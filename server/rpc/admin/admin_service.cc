@@ -121,6 +121,7 @@ grpc::ServerUnaryReactor* AdminService::CreateKeyspace(grpc::CallbackServerConte
   backend_.access.LogChange(*context, *request);
   absl::StatusOr<KeyspaceSpec> keyspace = ToKeyspace(request->keyspace());
   if (!keyspace.ok()) return Finished(context, keyspace.status());
+  keyspace->strict |= !request->sloppy();
   std::string name = keyspace->name;
   return Change(context, LayoutChange::Create{*std::move(keyspace)}, std::move(name), reply);
 }

@@ -209,6 +209,7 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
       control::FormationPromise promise = {.bootstrap_expect =
                                                static_cast<int>(from.promise().bootstrap_expect())};
       for (const v1::NodeInfo& info : from.promise().nodes()) promise.nodes.push_back(ToInfo(info));
+      promise.strict_default = from.promise().strict_default();
       return promise;
     }
     case M::kPrepare: {
@@ -304,6 +305,7 @@ struct ToWireControl {
   void operator()(const control::FormationPromise& from) const {
     to.mutable_promise()->set_bootstrap_expect(static_cast<uint32_t>(from.bootstrap_expect));
     for (const NodeInfoValue& info : from.nodes) FromInfo(info, *to.mutable_promise()->add_nodes());
+    to.mutable_promise()->set_strict_default(from.strict_default);
   }
   void operator()(const control::Prepare& from) const {
     FromPaxos(from, *to.mutable_prepare());

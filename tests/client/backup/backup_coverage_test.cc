@@ -10,7 +10,7 @@ using testing::ElementsAre;
 // The nodes 1 to `count` follow each other on the ring.
 ClusterInfo RingOfNodes(uint64_t count) {
   ClusterInfo cluster = {.active_layouts = 1,
-                         .keyspaces = {{.id = 1, .name = "sloppy"},
+                         .keyspaces = {{.id = 1, .name = "sloppy", .strict = false},
                                        {.id = 2, .name = "locks", .conflict = "linearizable"},
                                        {.id = 3, .name = "all", .w = Replicas::All()}}};
   for (uint64_t i = 1; i <= count; ++i)

@@ -19,6 +19,7 @@ struct FormatSample {
     head.nodes = {node.id};
     head.held = true;
     head.keyspaces[0].keys = 1;
+    head.keyspaces[0].strict = false;
     head.bytes = head.added_bytes = packs[0xc3] = content.size();
     head.parts = {Sha256Hex(EncodeNodeManifest(node)), Sha256Hex(EncodePackList(packs))};
   }

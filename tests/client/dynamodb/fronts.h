@@ -91,10 +91,11 @@ struct DynamoDbTables : ::testing::Test {
     if (rebalances) return absl::FailedPreconditionError("data moves");
     keyspaces.insert(keyspace.name);
     EXPECT_EQ(keyspace.n, 3u);
-    return memory.CreateKeyspace(
-        {.name = keyspace.name,
-         .conflict = keyspace.strict ? InMemory::Conflict::kLastWriteWins : InMemory::Conflict::kLinearizable,
-         .partition_until = keyspace.partition_until});
+    return memory.CreateKeyspace({.name = keyspace.name,
+                                  .conflict = keyspace.conflict == "linearizable"
+                                                  ? InMemory::Conflict::kLinearizable
+                                                  : InMemory::Conflict::kLastWriteWins,
+                                  .partition_until = keyspace.partition_until});
   }
   std::string CreateTable(bool with_index, const std::string& more = "") {
     return a.Ask(

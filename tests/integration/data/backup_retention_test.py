@@ -77,10 +77,10 @@ class Retention(ClusterTest):
     def check_adoption_before_the_restore(self, empty):
         repository = Repository(self.enterContext(tempfile.TemporaryDirectory()))
         self.nodes[0].put(b"session", b"ada")
-        settings = "keyspace set default --ttl 1h --r one --w all --strict"
+        settings = "keyspace set default --ttl 1h --r one --w all --sloppy"
         self.assert_exit(0, self.cluster.cli(*settings.split()))
         repository.backup(self.cluster)
-        self.assert_exit(0, self.cluster.cli(*"keyspace set default --ttl 0s --r quorum --w quorum --sloppy".split()))
+        self.assert_exit(0, self.cluster.cli(*"keyspace set default --ttl 0s --r quorum --w quorum --strict".split()))
         self.assertEqual(repository.restore(self.cluster)["warnings"], [])
         self.assertRegex(repository.backup(empty, "--adopt")["warnings"][-1], "has no keys.* --generation 1$")
         self.assert_json_error(1, repository.run("restore", cluster=empty), "add --generation 1")

@@ -6,7 +6,7 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import kv_pb2, wait_until
+from cluster import admin_pb2, kv_pb2, wait_until
 
 UNAVAILABLE = grpc.StatusCode.UNAVAILABLE
 ONE = kv_pb2.Replicas(name=kv_pb2.Replicas.ONE)
@@ -88,7 +88,37 @@ class FiveNodes(HandoffTest):
         return ([by_address[node["address"]] for node in located["preference_list"]],
                 [by_address[node["address"]] for node in located["fallbacks"]])
 
+    def change(self, *flags):
+        """Runs `gyre keyspace`, and returns whether the keyspace is strict."""
+        result = self.cluster.cli("-o", "json", "keyspace", *flags)
+        self.assert_exit(0, result)
+        made = json.loads(result.stdout)
+        self.cluster.wait_epoch(made["layout"])
+        return made["strict"]
+
+    def make_default_sloppy(self):
+        self.cluster.make_default_sloppy()
+        self.addCleanup(self.change, "set", "default", "--strict")
+        self.addCleanup(self.cluster.start)
+
+    def test_by_default_a_fallback_stores_a_copy_but_does_not_count(self):
+        primaries, fallbacks = self.holders("key")
+        primaries[2].kill()
+        wait_until("the death is noticed", lambda: self.not_up(primaries[0]) == 1)
+        self.assert_status(UNAVAILABLE, ["3 of 3 replicas"], primaries[0].put, b"key", b"x", w=ALL)
+        reply = primaries[0].put(b"key", b"value")
+        self.assertEqual((reply.acks, reply.fallbacks), (2, 0))
+        wait_until("the fallback holds the copy", lambda: fallbacks[0].metric("gyre_hints_held") == 1)
+
+    def test_a_keyspace_is_sloppy_only_on_request(self):
+        self.assertTrue(self.change("create", "plain"))
+        self.assertFalse(self.change("create", "always", "--sloppy"))
+        for sloppy in (False, True):
+            request = admin_pb2.CreateKeyspaceRequest(keyspace={"name": f"by-grpc-{sloppy}", "n": 3}, sloppy=sloppy)
+            self.assertEqual(self.nodes[0].admin.CreateKeyspace(request, timeout=30).keyspace.strict, not sloppy)
+
     def test_a_fallback_stands_in_for_a_dead_replica(self):
+        self.make_default_sloppy()
         primaries, fallbacks = self.holders("key")
         primaries[2].kill()
         alive = [node for node in self.nodes if node.running()]
@@ -113,6 +143,7 @@ class FiveNodes(HandoffTest):
             return None
 
     def test_F67_an_empty_fallback_does_not_count(self):
+        self.make_default_sloppy()
         primaries, _ = self.holders("old")
         self.nodes[0].put(b"old", b"value", w=ALL)
         primaries[0].kill()
@@ -129,6 +160,7 @@ class FiveNodes(HandoffTest):
             self.assertEqual(node.values(b"old"), [b"new"])
 
     def test_without_any_replica_fallbacks_take_writes(self):
+        self.make_default_sloppy()
         primaries, fallbacks = self.holders("orphan")
         for node in primaries:
             node.kill()
@@ -148,14 +180,7 @@ class FiveNodes(HandoffTest):
                    lambda: all(node.values(b"orphan", r=ONE) == [b"two"] for node in primaries), seconds=30)
 
     def test_F65_a_strict_keyspace_counts_replicas_only(self):
-        def change(*flags):
-            result = self.cluster.cli("-o", "json", "keyspace", *flags)
-            self.assert_exit(0, result)
-            made = json.loads(result.stdout)
-            self.cluster.wait_epoch(made["layout"])
-            return made["strict"]
-
-        self.assertTrue(change("create", "books", "--strict"))
+        self.assertTrue(self.change("create", "books", "--strict"))
         primaries, _ = self.holders("key")
         primaries[2].kill()
         alive = [node for node in self.nodes if node.running()]
@@ -165,8 +190,8 @@ class FiveNodes(HandoffTest):
             self.assert_status(UNAVAILABLE, ["3 of 3 replicas"], node.get, b"key", keyspace="books", r=ALL)
             reply = node.put(b"key", b"value", keyspace="books")
             self.assertEqual((reply.acks, reply.fallbacks), (2, 0))
-        self.assertTrue(change("set", "books", "--ttl", "1h"), "what is not named stays")
-        self.assertFalse(change("set", "books", "--sloppy"))
+        self.assertTrue(self.change("set", "books", "--ttl", "1h"), "what is not named stays")
+        self.assertFalse(self.change("set", "books", "--sloppy"))
         for node in alive:
             reply = node.put(b"key", b"value", keyspace="books", w=ALL)
             self.assertEqual((reply.acks, reply.fallbacks), (3, 1))

@@ -60,7 +60,7 @@ class DuringRebalance(ClusterTest):
         change(self.cluster, "--add", id_of(newcomer), flags=())
 
         self.cluster.create_keyspace("exact", n=3, conflict="linearizable")
-        self.gyre("keyspace", "set", "default", "--strict")  # the load wants to read its last write, which a sloppy quorum does not promise
+        self.gyre("keyspace", "set", "default", "--ttl", "7d")
         self.cluster.drop_keyspace("old")
         tables = Unsigned(self.enterContext(Front(self.cluster)).port)
         tables.must("CreateTable", **table("visits", ["id"], id="N"))

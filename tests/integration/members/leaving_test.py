@@ -26,6 +26,7 @@ class Leaving(ClusterTest):
     def setUp(self):
         self.names = itertools.count()
         self.cluster = self.enterContext(Cluster(4))
+        self.cluster.make_default_sloppy()  # so that one member takes writes of any key
         self.nodes = self.cluster.nodes
 
     def write_alone(self, alone, members):
@@ -55,7 +56,7 @@ class Leaving(ClusterTest):
 
     def assert_ends_by_itself(self, node):
         """It says that it may go, and why it never comes back."""
-        self.assertEqual(node.process.wait(60), 1, node.log_tail())
+        self.assertEqual(node.process.wait(60), 3, node.log_tail())
         node.process = None
         self.assertIn("has handed over what only it had", node.log_tail())
 

@@ -21,6 +21,7 @@ class MuchLater(unittest.TestCase):
 
     def test_a_removed_node_admits_that_its_writes_were_refused(self):
         cluster = self.enterContext(self.begin(Cluster(4)))
+        cluster.make_default_sloppy()
         *others, leaver = cluster.nodes
         old = id_of(leaver)
         kill_for_good(cluster, *others)
@@ -44,7 +45,7 @@ class MuchLater(unittest.TestCase):
 
         for _ in range(2):  # It remembers that at its next start.
             leaver.start()
-            self.assertEqual(leaver.process.wait(60), 1)
+            self.assertEqual(leaver.process.wait(60), 3)
             leaver.close()
             self.assertRegex(leaver.log_tail(1), r"could not hand over all \(\d+ records were not taken.* may hold the only copy")
         self.assertNotIn("handed over all", leaver.log())

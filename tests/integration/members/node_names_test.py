@@ -47,7 +47,7 @@ class NodeNames(unittest.TestCase):
                 ("cluster hints", r"^No hints are waiting"),
                 ("cluster plan --weight ant=2", r"\n  weight ant 2\n"),
                 ("cluster can-restart ant --except default", r"^node ant can be restarted"),
-                ("keyspace list", r"\ndefault +[23]  quorum  quorum  sloppy  siblings "),
+                ("keyspace list", r"\ndefault +[23]  quorum  quorum  strict  siblings "),
                 (f"node stats --node {ant[:8]}", r"(?s)^Node ant, .*\nDisk .* [KMGT]iB free"),
                 ("node verify --node ant", r"^Verified 0 rows on 1 node"),
                 ("node compact --node ant", r"^node ant is compacted: .*B now"),

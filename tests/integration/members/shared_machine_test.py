@@ -54,6 +54,7 @@ class SharedMachine(unittest.TestCase):
             for node in left:
                 wait_until("the loss is seen", lambda: node.metric('gyre_peers{state="up"}') == len(left) - 1)
 
+        cluster.make_default_sloppy()
         keys = [b"key-%d" % number for number in range(40)]
         three = kv_pb2.Replicas(count=3)
         kill(nodes[5], nodes[6])

@@ -100,7 +100,7 @@ class InABrowser(unittest.TestCase):
         self.browser.sees("west healthy 1 of 1 0 s", "The DynamoDB keyspaces have different copies")
         self.follow(cluster, "gyre cluster plan --copies 'dynamodb*:east=2'")
         self.browser.go("keyspaces")
-        self.browser.sees("carts east=2 west=1, quorum, quorum local")
+        self.browser.sees("carts east=2 west=1, quorum, quorum, strict local")
         self.inspect("regions-ring", "ring", "Members 2", "From outside: node-1 node-2")
         self.browser.find("[name=region] option")[1].click()
         self.browser.sees("Members 1", "From outside: node-3")

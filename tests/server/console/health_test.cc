@@ -194,6 +194,15 @@ TEST(Health, HintsCountIfTheyLastOrPredateTheReturn) {
   EXPECT_EQ(Gist(cluster), "recovering hints");
 }
 
+TEST(Health, OnlyASloppyKeyspaceMayMissWritesThatFallbacksHold) {
+  MadeUpCluster cluster(3);
+  (*cluster.facts(1).mutable_hints_for())[MadeUpCluster::RawId(2)] = 5;
+  cluster.Lasts(1, "hints_held", 30'000);
+  EXPECT_THAT(cluster.Judge().findings.at(0).impact, HasSubstr("that a fallback has acknowledged"));
+  cluster.topology().mutable_keyspaces(0)->set_strict(true);
+  EXPECT_EQ(cluster.Judge().findings.at(0).impact, "Until then, reads with R = 1 can return older values.");
+}
+
 TEST(Health, TheStableCutCountsOnlyWhenItIsStuck) {
   MadeUpCluster cluster(3);
   cluster.HoldCutBack(2, "it has not compared with all replicas");
@@ -213,6 +222,7 @@ TEST(Health, TheConsequencesOfAnOutageAreNoFurtherFaults) {
   cluster.status.mutable_stable_cut()->set_lag_ms(7'200'000);
   cluster.HoldCutBack(3, "it has not compared with all replicas");
   cluster.Lasts(1, "unequal", 7'200'000);
+  cluster.Lasts(1, "undisturbed", 0);
   cluster.Kill(3);
   EXPECT_EQ(Gist(cluster), "degraded down");
 

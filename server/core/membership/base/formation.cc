@@ -84,6 +84,7 @@ void Formation::HeardPromise(NodeId from, const control::FormationPromise& promi
     return;
   if (IdsOf(promise.nodes) == IdsOf(promise_->nodes)) {
     promised_.try_emplace(from, FirstMember{from, sender->zone, sender->weight, sender->region});
+    strict_default_ &= promise.strict_default;
   } else {
     others_[from] = promise.nodes;
   }
@@ -116,7 +117,7 @@ bool Formation::TryPromise(const Known& known) {
   machine_obstacle_ = machines_.ObstacleToForming(known);
   if (!machine_obstacle_.empty()) return false;
   if (InAnotherRegion(known, self_) != nullptr) return false;
-  Promise({expect_, Listed(known)});
+  Promise({expect_, Listed(known), /*strict_default=*/true});
   return true;
 }
 
@@ -129,7 +130,9 @@ std::optional<Layout> Formation::Formed() const {
     tokens += TokensOfWeight(member.weight);
   }
   if (tokens < 1 || tokens > Ring::kTokensMax) return std::nullopt;
-  return FirstLayout(std::move(members));
+  Layout first = FirstLayout(std::move(members));
+  first.keyspaces.front().strict = strict_default_;
+  return first;
 }
 
 std::string Formation::Obstacle(const Known& known) const {

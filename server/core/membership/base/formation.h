@@ -45,6 +45,9 @@ class Formation {
 
   // The first layout, when all have promised the same. A function of what each promised of itself, and of
   // nothing else: zone and weight of a node are those in its own promise, whatever it says later.
+  //
+  // The keyspace `default` is strict only if every promise says so. A founder that runs the previous release
+  // makes it sloppy, and all founders must compute the same layout.
   std::optional<Layout> Formed() const;
 
   // One sentence: what keeps the cluster from forming, and what to do about it.
@@ -62,6 +65,7 @@ class Formation {
   std::map<NodeId, int> expects_;                     // of other nodes, as they said in this life
   std::optional<control::FormationPromise> promise_;  // ours
   uint64_t cluster_id_ = 0;
+  bool strict_default_ = true;  // by all promises in `promised_`
   MachineGate machines_;
   std::string machine_obstacle_;  // Why the last TryPromise has held back; empty if it was not for machines.
   std::map<NodeId, FirstMember> promised_;               // who promised the same set, as it promised itself

@@ -122,6 +122,7 @@ struct Hello {
 struct FormationPromise {
   int bootstrap_expect = 0;
   std::vector<NodeInfoValue> nodes;  // sorted by id
+  bool strict_default = false;       // as Formation::Formed says; EncodePromise leaves it out
   bool operator==(const FormationPromise&) const = default;
 };
 struct Prepare {

@@ -25,6 +25,7 @@ Bootstrap::Stage Bootstrap::FirstStage(NodeId self, const Options& options) {
 
 absl::Status Bootstrap::Load(const Persisted& persisted) {
   absl::Status status = LoadOne(persisted, "promise", DecodePromise, [&](control::FormationPromise promise) {
+    promise.strict_default = persisted.contains(MembershipKey("strict-default"));
     return formation_.Remember(std::move(promise));
   });
   status.Update(LoadOne(persisted, "heard-of-cluster", DecodeRound, [&](uint64_t /*unused*/) {
@@ -76,6 +77,7 @@ std::optional<Layout> Bootstrap::Form(Now now, MembershipOutbox& out) {
     const Formation::Known alone = {{known_.self(), known_.book.self()}};
     if (!formation_.TryPromise(options_.asks_seeds ? alone : known_.book.nodes())) return std::nullopt;
     stage_ = Stage::kPromised;
+    out.persists.push_back({MembershipKey("strict-default"), EncodeRound(1)});
     out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
     SendPromise(out);
   }

@@ -70,7 +70,9 @@ TEST(Forming, OneNodeFormsAloneAtOnce) {
   cluster.Add(1, {"a0"});
   cluster.Start(0);
   ASSERT_NE(cluster[0].view(), nullptr);
-  EXPECT_EQ(cluster[0].view()->layout, FirstLayout({{NodeId{1}, "zone0", 1}}));
+  Layout first = FirstLayout({{NodeId{1}, "zone0", 1}});
+  first.keyspaces[0].strict = true;
+  EXPECT_EQ(cluster[0].view()->layout, first);
   const uint64_t ticket = cluster.Create(0, Seconds(1));
   ASSERT_NE(cluster.AnswerTo(ticket), nullptr) << "nobody else has a say";
   EXPECT_TRUE(cluster.AnswerTo(ticket)->ok());
@@ -171,6 +173,26 @@ TEST(Forming, APromiseOutlivesTheProcess) {
   cluster.Run(Seconds(20));
   EXPECT_TRUE(cluster.cluster_ids().empty()) << "it has promised to form one with node 2 only";
   EXPECT_EQ(LogLinesWith(cluster.node(0), "waits for the promises of 0000000000000002"), 1);
+}
+
+TEST(Forming, TheDefaultKeyspaceIsSloppyOnlyIfAFounderHasPromisedUnderThePreviousRelease) {
+  for (const bool previous_release : {false, true}) {
+    MembershipCluster cluster(1);
+    for (int i = 0; i < 3; ++i) cluster.Add(3, {"a0"});
+    cluster.passes = [](int, int, const control::Message& message) {
+      return !std::holds_alternative<control::FormationPromise>(message.body);
+    };
+    cluster.StartAll();
+    cluster.Run(Seconds(5));
+    for (int i = 0; i < 3; ++i) cluster.Crash(i);
+    ASSERT_TRUE(cluster.node(1).disk.contains("cluster/promise"));
+    if (previous_release) cluster.node(1).disk.erase("cluster/strict-default");
+    cluster.passes = nullptr;
+    cluster.StartAll();
+    cluster.Run(Seconds(5));
+    ASSERT_TRUE(cluster.Agreed());
+    EXPECT_EQ(cluster[0].view()->Keyspace("default")->strict, !previous_release);
+  }
 }
 
 TEST(Forming, ResumesInTheMiddle) {
