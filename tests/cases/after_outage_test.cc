@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <gtest/gtest.h>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -73,7 +74,7 @@ struct AfterOutage : testing::Test {
     return sent;
   }
 
-  ScriptedCluster c{{.nodes = 4}};
+  ScriptedCluster c{{.nodes = 4, .keyspaces = {{.name = "strict", .strict = true}}}};
   std::vector<std::string> keys;
 };
 
@@ -89,6 +90,54 @@ TEST_F(AfterOutage, ADeleteWithoutAContextDeletesAfterAPartition) {
   for (size_t i = 0; i < keys.size(); ++i) c.Delete(i % c.size(), {.key = keys[i]});
   Repair();
   EXPECT_EQ(c.ScanAll(0).size(), 0u);
+}
+
+// The stale replicas are linked with each other first.
+struct AfterOutageWithLateLink : AfterOutage {
+  AfterOutageWithLateLink() {
+    for (const size_t node : {0u, 1u}) c.Kill(node);
+    c.Run(Millis(100));
+    c.Put(kCurrent, {.key = keys[0], .value = "ada"});
+    c.SetFilter([](size_t, size_t, const Message& message) { return !IsRepair(message); });
+    c.Part({0, 1});
+    for (const size_t node : {0u, 1u}) c.Start(node);
+    c.Run(Millis(500));
+  }
+  Micros TimeOf(const DeleteCall& call) {
+    const Micros begun = c.now();
+    EXPECT_EQ(c.Ask(0, call, Seconds(2)).status, absl::OkStatus());
+    return c.now() - begun;
+  }
+};
+
+TEST_F(AfterOutageWithLateLink, ADeleteWaitsForTheReplicaThatHasTheValue) {
+  std::optional<absl::Status> deleted;
+  c.AskLater(
+      0, DeleteCall{.key = keys[0]}, [&](const CallResult& result) { deleted = result.status; }, Seconds(4));
+  c.Run(Millis(300));
+  c.Mend();
+  ASSERT_TRUE(c.RunUntil([&] { return deleted.has_value(); }));
+  EXPECT_EQ(deleted, absl::OkStatus());
+  Repair();
+  EXPECT_EQ(c.ScanAll(0).size(), 0u);
+}
+
+TEST_F(AfterOutageWithLateLink, ALinkThatStaysDownCostsAQuarterOfTheTimeoutAndSoonNothing) {
+  int reads = 0;
+  c.SetFilter([&](size_t, size_t, const Message& message) {
+    if (!IsRepair(message) && std::holds_alternative<peer::FetchRow>(message.body)) ++reads;
+    return !IsRepair(message);
+  });
+  const Micros first = TimeOf({.key = keys[1]});
+  EXPECT_LE(reads, 25) << "one every 20 ms";
+  EXPECT_GE(first, Millis(450));
+  EXPECT_LT(first, Millis(550));
+  c.Run(ExpectedHints::kReconnecting);
+  EXPECT_LT(TimeOf({.key = keys[2]}), Millis(100));
+}
+
+TEST_F(AfterOutageWithLateLink, ADeleteInAStrictKeyspaceDoesNotWait) {
+  EXPECT_LT(TimeOf({.keyspace = "strict", .key = keys[1]}), Millis(100));
 }
 
 // As the SDK removes a member of a set, or a field of a map.

@@ -30,8 +30,10 @@ class Fanout {
   // Permits an extension for a quarter of the time to `deadline`, and for a second at most. It has no effect
   // on a read from less than a majority, which promises no recent value.
   void AllowExtension(Micros now, Micros deadline) {
-    if (2 * quorum_.need() > replicas_.size())
-      extend_until_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
+    if (2 * quorum_.need() > replicas_.size()) extend_until_ = EndOfExtension(now, deadline);
+  }
+  static Micros EndOfExtension(Micros begun, Micros deadline) {
+    return begun + std::min(Seconds(1), Micros{(deadline - begun).value / 4});
   }
 
   // Asks as many replicas as must answer, in AskNext's order. Replicas that are down count as failed at once.
@@ -94,6 +96,14 @@ class Fanout {
   std::optional<Micros> extended_until() const {
     const bool extended = extend_until_ && quorum_.verdict() == Verdict::kMet && !quorum_.all_answered();
     return extended ? extend_until_ : std::nullopt;
+  }
+  // Whether all answers so far may be stale, and a primary replica has given none. False once an extension
+  // has run out, and if none is allowed.
+  bool MayLackCurrentReplica() const {
+    for (int slot = 0; extend_until_ && slot < replicas_.size(); ++slot) {
+      if (replicas_.hint_for(slot) || !quorum_.SaidYes(slot)) return true;
+    }
+    return false;
   }
   // For alarms. Returns true if the extension has now run out, so that the verdict is kMet.
   bool EndExtensionIfDue(Micros now) {

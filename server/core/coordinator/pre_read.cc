@@ -112,6 +112,15 @@ bool PreRead::done() const {
   return fanout.verdict() == Verdict::kMet;
 }
 
+bool PreRead::ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Micros arrived,
+                              Micros deadline) const {
+  const Micros now = turn.now.steady;
+  return request_.is_delete() && !request_.keyspace->strict && gather_.fanout().MayLackCurrentReplica() &&
+         expected_hints.IsReconnecting(now) &&
+         now + kLayoutRetryDelay <
+             Fanout::EndOfExtension(arrived, LastMomentToBegin(turn, request_, deadline));
+}
+
 absl::Status PreRead::CheckEnoughAnswers(const Turn& turn, int w) const {
   assert(done());
   if (skipped()) return absl::OkStatus();

@@ -56,6 +56,11 @@ class PreRead {
   void OnAlarm(const Turn& turn);
 
   bool done() const;
+  // Whether a delete that arrived at `arrived` should read again in a moment. Suppose that the replicas A and
+  // B resume after a pause, in which C and a fallback have acknowledged a put. A may be linked with B before
+  // it is linked with C, and a delete that relied on A and B would remove nothing. REQUIRES: done().
+  bool ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Micros arrived,
+                       Micros deadline) const;
   // Returns UNAVAILABLE if the write cannot continue. `w` is the size of its quorum. REQUIRES: done().
   absl::Status CheckEnoughAnswers(const Turn& turn, int w) const;
   // Set if a tombstone may have been garbage-collected between two answers. The write must then start over,

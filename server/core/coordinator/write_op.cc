@@ -255,6 +255,8 @@ void WriteOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& rep
 void WriteOp::CheckPreRead(const Turn& turn) {
   assert(stage_ == Stage::kPreReading);
   if (!pre_read_->done()) return;
+  if (pre_read_->ShouldAwaitLink(turn, env().replica.expected_hints(), origin().arrived, deadline_))
+    return RestartLater(turn);
   if (absl::Status status = pre_read_->CheckEnoughAnswers(turn, w()); !status.ok())
     return Refuse(turn, status);
   if (const std::optional<uint64_t> cut = pre_read_->RestartAtCut()) {
@@ -332,7 +334,8 @@ void WriteOp::OnAlarm(const Turn& turn) {
       pre_read_->OnAlarm(turn);
       return CheckPreRead(turn);
     case Stage::kAwaitingRestart:
-      return Restart(turn);
+      if (turn.now.steady >= restart_at_) Restart(turn);  // An earlier alarm is that of the pre-read.
+      return;
     case Stage::kReplicating:
       replicator_.SendDeferred(turn);
       return CheckQuorum(turn);
@@ -416,7 +419,8 @@ void WriteOp::RestartLater(const Turn& turn) {
   assert(!was_sent());
   stage_ = Stage::kAwaitingRestart;
   pre_read_.reset();
-  SetAlarm(turn.now.steady + kLayoutRetryDelay);
+  restart_at_ = turn.now.steady + kLayoutRetryDelay;
+  SetAlarm(restart_at_);
 }
 
 void WriteOp::Describe(SlowCall& slow) const {

@@ -61,7 +61,7 @@ class WriteOp final : public CallOp {
   enum class Stage : uint8_t {
     kPreparing,        // It waits for its row, the ReplaceGate or a timestamp.
     kPreReading,       // It waits for the pre-read.
-    kAwaitingRestart,  // The pre-read is unusable. The write starts over at the next alarm.
+    kAwaitingRestart,  // The pre-read is unusable. The write starts over at `restart_at_`.
     kReplicating,      // It waits for W acknowledgements.
     kLingering,        // It has replied, and waits for the remaining replicas.
   };
@@ -101,6 +101,7 @@ class WriteOp final : public CallOp {
 
   Stage stage_ = Stage::kPreparing;
   const Micros deadline_;
+  Micros restart_at_;  // Set in kAwaitingRestart.
   WriteRequest request_;
   LocalCopy local_;
   size_t replaced_bytes_ = 0;  // Set once the write has come to the ReplaceGate.

@@ -6,8 +6,8 @@
 // consults the other replicas (coordinator/fanout.h).
 //
 // Every member's heartbeat says whether it holds such hints (heartbeat/heartbeat_sender.h). That counts only
-// after an outage that this node has noticed, because release 0.6 also reports the hints of late writes.
-// Under overload, those come and go all the time, and further reads would add to the load.
+// after an outage that this node has noticed. Under overload, the hints of late writes come and go all the
+// time, and further reads would add to the load.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
@@ -31,12 +31,17 @@ class ExpectedHints {
   // A node that is paused keeps its links, and notices its outage only by a gap between ticks.
   // REQUIRES: a running node calls it at least once a second.
   void OnTick(Micros now) {
-    if (WasPaused(now)) owed_until_ = now + kMemory;
+    if (WasPaused(now)) {
+      owed_until_ = now + kMemory;
+      resumed_until_ = now + kReconnecting;
+    }
     last_tick_ = now;
   }
 
-  bool any(Micros now) const {
-    return now < owed_until_ || WasPaused(now) || (some_unheard_ && LinkedWithin(kReconnecting, now));
+  bool any(Micros now) const { return now < owed_until_ || IsReconnecting(now); }
+  // Whether this node has just resumed or regained a link, so that a peer which seems down may follow.
+  bool IsReconnecting(Micros now) const {
+    return WasPaused(now) || now < resumed_until_ || (some_unheard_ && LinkedWithin(kReconnecting, now));
   }
 
  private:
@@ -46,6 +51,7 @@ class ExpectedHints {
   void FindUnheard(const Turn& turn);
 
   Micros owed_until_;
+  Micros resumed_until_;
   std::optional<Micros> linked_at_;  // when a peer last came up
   std::optional<Micros> last_tick_;
   absl::flat_hash_set<NodeId> heard_;  // on their current links

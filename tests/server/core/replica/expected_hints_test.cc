@@ -58,6 +58,16 @@ TEST_F(ExpectedHintsTest, HintsCountOnlyAfterAnOutage) {
   EXPECT_FALSE(any());
 }
 
+TEST_F(ExpectedHintsTest, LinksMayReturnForThreeSecondsAfterAPause) {
+  Beat(1);
+  EXPECT_FALSE(expected.IsReconnecting(time));
+  time = time + Seconds(3);
+  Beat(3);
+  EXPECT_TRUE(expected.IsReconnecting(time));
+  Beat(1);
+  EXPECT_FALSE(expected.IsReconnecting(time));
+}
+
 TEST_F(ExpectedHintsTest, APauseIsAnOutage) {
   Beat(1);
   time = time + Seconds(3);
