@@ -18,7 +18,7 @@ class Reset(ClusterTest):
         """Each test has a cluster of its own."""
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(4, {"node": {"reset_after_removal": True, "final_exit_code": 3}}))
+        self.cluster = self.enterContext(Cluster(4, {"node": {"reset_after_removal": True}}))
         *self.others, self.leaver = self.nodes = self.cluster.nodes
         self.old = id_of(self.leaver)
         self.data = pathlib.Path(self.leaver.data_dir)
@@ -55,6 +55,7 @@ class Reset(ClusterTest):
         self.assert_holds(self.data, "identity", "lock", "store")
         self.cluster.start()
         self.remove()
+        wait_until("it has recorded its hand-over", lambda: "it may be stopped" in self.leaver.log())
         self.leaver.stop()
         self.assert_holds(self.data, "lock")
         self.start_as_new_node()
@@ -93,7 +94,7 @@ class FinalExitCode(unittest.TestCase):
     """Without a reset. The tests above show that a node which resets still exits with 1, so that it is restarted."""
 
     def test_a_node_that_no_restart_can_help_exits_with_it(self):
-        cluster = self.enterContext(Cluster(5, {"node": {"final_exit_code": 3}}))
+        cluster = self.enterContext(Cluster(5))
         kept, taken_over, _, given_up, removed = cluster.nodes
         self.assertEqual(run([GYRED, "--config", kept.config]).code, 1, "its data directory is in use")
 
