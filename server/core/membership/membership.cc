@@ -203,6 +203,8 @@ bool Membership::Install(Now now, control::Peer from, const control::LayoutPush&
   layout_check_.LayoutChanged();
   former_.OnLayoutsChanged(now);
   votes_.LayoutChanged(taken_over, out);
+  // A crash must not leave members without addresses: a removed node is awaited only if it is in the book.
+  gossip_.PersistBookIfChanged(out);
   succession_.PersistLayout(out);
   if (was_taking_over && !take_over_.under_way()) take_over_.Answer(absl::OkStatus(), out);
   proposals_.LayoutChanged(now, out);

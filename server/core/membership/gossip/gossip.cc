@@ -104,7 +104,7 @@ void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_
   const bool claim_changed = known_.book.self().facts.stop_claimed_by != stop_claimed_by;
   known_.book.Beat(now.steady, facts_);
   former_.Round(now, out);
-  if (known_.book.TakeChanged()) PersistBook(out);
+  PersistBookIfChanged(out);
   if (known_.view()) {
     TellSome(now, answer_wanted, out);
     // Plans and can-restart go by this fact, so all nodes get it at once.
@@ -114,7 +114,8 @@ void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_
   }
 }
 
-void Gossip::PersistBook(MembershipOutbox& out) const {
+void Gossip::PersistBookIfChanged(MembershipOutbox& out) {
+  if (!known_.book.TakeChanged()) return;
   std::vector<NodeInfoValue> nodes;
   std::map<NodeId, std::string> versions;
   std::map<NodeId, std::string> names;

@@ -41,6 +41,8 @@ class Gossip {
 
   // One round. `answer_wanted`: the members that are told shall answer at once.
   void Round(Now now, bool answer_wanted, const std::string& stop_claimed_by, MembershipOutbox& out);
+  // Each round does this, too.
+  void PersistBookIfChanged(MembershipOutbox& out);
   Micros next_round() const { return round_at_; }
   // Says hello to the seeds that no known node answers for, once a second.
   void GreetSeeds(Now now, MembershipOutbox& out);
@@ -65,7 +67,6 @@ class Gossip {
   control::Hello HelloWith(std::vector<NodeInfoValue> known, bool answer_wanted);
   control::Hello SmallHello(bool answer_wanted);
   control::Hello HelloWithNews(Now now, bool answer_wanted);
-  void PersistBook(MembershipOutbox& out) const;
   void Watch(Now now);
   void TellSome(Now now, bool answer_wanted, MembershipOutbox& out);
 

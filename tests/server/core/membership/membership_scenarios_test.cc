@@ -195,6 +195,21 @@ TEST(Forming, TheDefaultKeyspaceIsSloppyOnlyIfAFounderHasPromisedUnderThePreviou
   }
 }
 
+TEST(Forming, ANodeThatCrashesAtOnceRemembersAllFounders) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    MembershipCluster cluster(seed);
+    for (int i = 0; i < 3; ++i) cluster.Add(3, {"a0", "a1", "a2"});
+    cluster.Start(0);
+    cluster.Start(1);
+    cluster.Run(Millis(1000 + 10 * static_cast<int64_t>(seed)));
+    cluster.Start(2);
+    ASSERT_TRUE(cluster.RunUntil(Seconds(10), [&] { return cluster[0].view() != nullptr; }));
+    for (int i = 0; i < 3; ++i) cluster.Crash(i);
+    cluster.Start(0);
+    EXPECT_EQ(cluster[0].known().size(), 3u) << seed;
+  }
+}
+
 TEST(Forming, ResumesInTheMiddle) {
   for (int crash_after = 1; crash_after < 60; ++crash_after) {
     MembershipCluster cluster(1);
