@@ -77,20 +77,6 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
   return cut;
 }
 
-std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
-  if (wire.how_case() == v1::Replicas::kCount) return Replicas::Count(wire.count());
-  switch (wire.name()) {
-    case v1::Replicas::ONE:
-      return Replicas::One();
-    case v1::Replicas::QUORUM:
-      return Replicas::Quorum();
-    case v1::Replicas::ALL:
-      return Replicas::All();
-    default:
-      return std::nullopt;
-  }
-}
-
 }  // namespace
 
 KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire) {

@@ -139,7 +139,7 @@ void Call::Done(AttemptResult result) {
   if (result.refusal && stamp_is_given_) return End(WrongFirstSentAt(result.refusal->stamp_ms));
   if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
   if (result.refusal || IsExactWrite()) plan_.Exact();
-  if (history().safety == RetrySafety::kSafe) plan_.Repeatable();
+  if (IsRepeatable(history().safety)) plan_.Repeatable();
   const bool is_fault = IsNodeFault(result);
   if (is_fault) faults_.Add(peer_, history().is_excused);
   if (WasLostByForwarder(result)) {
@@ -174,9 +174,9 @@ void Call::Attempt(PeerId peer) {
     if (!write.retry) first_attempt_ = now;
     if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
   });
-  // The lower of two clocks, so that one which is ahead cannot make the retry replace a later write.
+  // Any time makes the retry a plain put. Nodes that do not order writes replace only what is older.
   if (auto* const put = std::get_if<PutRequest>(&request_); put != nullptr && put->retry && first_attempt_)
-    put->begun_ms = std::min(put->stamp_ms, connection_->NodeTimeAt(*first_attempt_));
+    put->begun_ms = std::max<uint64_t>(std::min(put->stamp_ms, connection_->NodeTimeAt(*first_attempt_)), 1);
   peer_ = peer;
   ++attempts_;
   attempt_begun_ = now;

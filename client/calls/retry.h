@@ -14,7 +14,7 @@ inline namespace sdk_v1 {
 enum class CallKind : uint8_t {
   kRead,    // always
   kPut,     // always, as the nodes know its write id again
-  kDelete,  // only when the attempt before certainly had no effect
+  kDelete,  // only when the attempt before certainly had no effect, unless Repeatable is called
   kExact,   // a write to a linearizable key: always, and it is told what became of the attempts before
 };
 

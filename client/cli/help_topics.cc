@@ -52,7 +52,8 @@ const std::vector<HelpTopic>& HelpTopics() {
          "N is the replication factor: how many nodes store a key. R and W are the consistency levels: how "
          "many replicas must answer a read, and acknowledge a write."},
         {"siblings",
-         "Values of one key that were written concurrently. All are kept until a put replaces them."},
+         "Values of one key that were put concurrently, with contexts. All are kept until a write replaces "
+         "them."},
         {"context", "Identifies the values that a get returned. A put with it replaces exactly those."},
         {"dot", "The id of one write."},
         {"linearizable", "Every read sees the latest write. Conditions, locks and counters need this."},

@@ -60,8 +60,7 @@ absl::StatusOr<Maps> Maps::Open(Client client, CollectionOptions options) {
   return Maps(std::move(client), std::move(options));
 }
 
-// It has no context, so it replaces what its coordinator holds. Siblings then grow with the coordinators, and
-// not with the clients.
+// It has no context, so it leaves no siblings, however many clients add the member.
 absl::Status Maps::Put(std::string_view map, std::string_view field, std::string value) {
   const absl::StatusOr<std::string> key = KeyOfField(map, field);
   if (!key.ok()) return key.status();

@@ -179,22 +179,14 @@ uint64_t MemoryKeyspace::ExpiryOf(const PutRequest& put, const Siblings& sibling
   return ttl_ms == 0 ? put.else_expires_at_ms : now_ms + ttl_ms;
 }
 
-// As on nodes with the default limits.clock_drift_ms.
-uint64_t MemoryKeyspace::WritesBefore(uint64_t begun_ms) const {
-  constexpr uint64_t kDriftMs = 2000;
-  const auto later = last_put_at_.lower_bound(begun_ms - std::min(begun_ms, kDriftMs));
-  return later == last_put_at_.begin() ? 0 : std::prev(later)->second;
-}
-
 AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   if (absl::Status status = CheckPut(put, now_ms); !status.ok()) return {.status = status};
   if ((put.delta || put.version_above != 0) && !linearizable())
     return Invalid("keyspace \"" + settings_.name + "\" does not support conditional writes or add");
   Siblings siblings = Live(put.key, now_ms);
-  // A retry replaces nothing that its first attempt may not have seen.
-  Seen replaced = {put.retry && settings_.conflict == InMemory::Conflict::kSiblings
-                       ? WritesBefore(put.begun_ms)
-                       : writes_};
+  // The retry of an earlier process's put replaces nothing.
+  const bool is_resumed = put.retry && put.begun_ms == 0;
+  Seen replaced = {is_resumed && settings_.conflict == InMemory::Conflict::kSiblings ? 0 : writes_};
   if (auto refused = Judge(put, put.if_absent ? 0 : put.if_version, siblings, now_ms, replaced))
     return *std::move(refused);
   const absl::StatusOr<int64_t> sum = put.delta ? SumOf(put, siblings) : 0;
@@ -204,7 +196,6 @@ AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   std::erase_if(siblings, [&](const Value& value) { return replaced.Covers(value); });
   if (absl::Status status = CheckRoomBeside(siblings, put.value); !status.ok()) return {.status = status};
   const uint64_t version = writes_ = std::max(writes_, put.version_above) + 1;
-  last_put_at_[now_ms] = version;
   const Seen seen = siblings.empty() ? Seen{version} : Seen{replaced.up_to, version};
   siblings.push_back({put.delta ? std::to_string(*sum) : put.value, absl::StrCat("memory:", version),
                       expires_at_ms, version});

@@ -49,14 +49,12 @@ class MemoryKeyspace {
   template <typename Write>
   std::optional<AttemptResult> Judge(const Write& write, std::optional<uint64_t> if_version,
                                      const Siblings& siblings, uint64_t now_ms, Seen& replaced) const;
-  uint64_t WritesBefore(uint64_t begun_ms) const;
   uint64_t ExpiryOf(const PutRequest& put, const Siblings& siblings, uint64_t now_ms) const;
 
   const InMemory::Keyspace settings_;
   const PartitionRule partition_;
   std::map<std::string, Siblings> rows_;  // by token and key, the order of a scan
   uint64_t writes_ = 0;
-  std::map<uint64_t, uint64_t> last_put_at_;  // its number, for each time to which the test has advanced
 };
 
 }  // namespace testing

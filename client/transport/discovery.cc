@@ -352,6 +352,8 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
   const bool has_nodes = !topology.nodes().empty() || !topology.distant_nodes().empty();
   std::vector<std::shared_ptr<Peer>> unwanted;
   if (has_nodes && (replaced || !IsOutdated(topology))) unwanted = Follow(topology);
+  if (topology.orders_writes() != keyspaces_->orders_writes())
+    SetKeyspaces(keyspaces_->WithOrdersWrites(topology.orders_writes()));
   absl::Status admitted = region_.Admits(origin, book_[peer].address);
   routes_.NoteAnswer(peer, admitted.ok());
   lock.unlock();
@@ -371,8 +373,7 @@ std::vector<std::shared_ptr<Peer>> Discovery::Follow(const v1::Topology& topolog
   if (region.empty() || !routes_.Follow(topology, region)) return {};
   lineage_.Follow(topology);
   region_.Follow(topology);
-  keyspaces_ = std::make_shared<KeyspaceKinds>(topology);
-  for (const std::shared_ptr<Peer>& peer : peers_) peer->SetKeyspaces(keyspaces_);
+  SetKeyspaces(KeyspaceKinds(topology));
   environment_.congestion->SetMembers(routes_.map().members.size());
   environment_.statistics->outliers.SetMembers(routes_.map().members.size());
   // Across a cut link all near nodes look down. So the first of them that answers has to send its own view.
@@ -382,6 +383,11 @@ std::vector<std::shared_ptr<Peer>> Discovery::Follow(const v1::Topology& topolog
   std::vector<std::shared_ptr<Peer>> unwanted = peers_;
   std::erase_if(unwanted, [&](const auto& each) { return !IsUnwanted(each->id()); });
   return unwanted;
+}
+
+void Discovery::SetKeyspaces(KeyspaceKinds keyspaces) {
+  keyspaces_ = std::make_shared<const KeyspaceKinds>(std::move(keyspaces));
+  for (const std::shared_ptr<Peer>& peer : peers_) peer->SetKeyspaces(keyspaces_);
 }
 
 // A node that a take-over has kept sent the former id when it was probed, and is a member still.

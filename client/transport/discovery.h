@@ -70,6 +70,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   bool IsOutdated(const v1::Topology& topology);
   // Returns the peers that may get no calls any more.
   std::vector<std::shared_ptr<Peer>> Follow(const v1::Topology& topology);
+  void SetKeyspaces(KeyspaceKinds keyspaces);
   bool IsUnwanted(PeerId peer) const;
   std::optional<PeerId> WorkingSession(std::span<const PeerId> avoid, TimePoint now) const;
 

@@ -14,11 +14,13 @@ namespace {
 
 // The other kinds of write are linearizable, and need no bounds.
 void SetTimestampBounds(const TimestampBounds& bounds, v1::SessionRequest& request) {
-  if (request.has_delete_()) return request.mutable_delete_()->set_timestamp_limit_ms(bounds.limit_ms);
-  if (!request.has_put() && !request.has_put_keeping()) return;
-  v1::PutRequest& put = request.has_put() ? *request.mutable_put() : *request.mutable_put_keeping();
-  put.set_timestamp_limit_ms(bounds.limit_ms);
-  put.set_timestamp_floor_ms(bounds.floor_ms);
+  const auto set = [&](auto& write) {
+    write.set_timestamp_limit_ms(bounds.limit_ms);
+    write.set_timestamp_floor_ms(bounds.floor_ms);
+  };
+  if (request.has_put()) set(*request.mutable_put());
+  if (request.has_put_keeping()) set(*request.mutable_put_keeping());
+  if (request.has_delete_()) set(*request.mutable_delete_());
 }
 
 }  // namespace

@@ -212,6 +212,20 @@ bool RefusedAsTooLong(const Request& request, std::string_view error) {
   return WireBytes(request) - kRequestOverheadBytes > taken;
 }
 
+std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
+  if (wire.how_case() == v1::Replicas::kCount) return Replicas::Count(wire.count());
+  switch (wire.name()) {
+    case v1::Replicas::ONE:
+      return Replicas::One();
+    case v1::Replicas::QUORUM:
+      return Replicas::Quorum();
+    case v1::Replicas::ALL:
+      return Replicas::All();
+    default:
+      return std::nullopt;
+  }
+}
+
 void ToWire(const Replicas& replicas, v1::Replicas& wire) {
   switch (replicas.kind()) {
     case Replicas::Kind::kCount:

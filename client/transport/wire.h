@@ -3,6 +3,7 @@
 
 #include <absl/status/status.h>
 #include <cstddef>
+#include <optional>
 #include <string_view>
 
 #include "gyre/connection.h"
@@ -26,6 +27,7 @@ absl::Status CheckLength(const Request& request);
 bool RefusedAsTooLong(const Request& request, std::string_view error);
 
 void ToWire(const Replicas& replicas, v1::Replicas& wire);
+std::optional<Replicas> ReplicasOf(const v1::Replicas& wire);  // nullopt if it is unset
 // Fills `wire`, but not its id and timeout.
 void ToWire(const Request& request, v1::SessionRequest& wire);
 void ToWire(const ChangesRequest& request, v1::ChangesRequest& wire);

@@ -238,7 +238,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
         "How far write timestamps are in the future, because a clock was fast; 0 if under a minute. Until "
-        "real time catches up, each last-write-wins put needs an extra quorum read.",
+        "real time catches up, each write to less than a majority needs an extra quorum read.",
         [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
         "Records accepted with a timestamp over limits.clock_drift_ms ahead of this node's clock.",

@@ -40,6 +40,20 @@ void DropSuperseded(Record& record) {
   });
 }
 
+// A retried version leaves its id, because a delayed attempt of that put may get a dot above the floor. A
+// write passes its own dot as `by`. With an old dot the id would be due for a collection that has already
+// run.
+void DropBelowFloor(Record& record, const Dot& by = {}) {
+  const Dot floor = FloorOf(record.seen);
+  if (record.versions.empty() || record.versions.front().dot >= floor) return;
+  std::erase_if(record.versions, [&](const Version& version) {
+    if (version.dot >= floor) return false;
+    if (version.retried) Supersede(record.superseded, version.write_id, std::max(version.dot, by));
+    return true;
+  });
+  DropSuperseded(record);
+}
+
 std::vector<SupersededWrite> Union(const std::vector<SupersededWrite>& a,
                                    const std::vector<SupersededWrite>& b) {
   if (a.empty()) return b;
@@ -88,6 +102,14 @@ void CheckWrite(const Record& record, const Dot& dot, const CausalContext* conte
 
 }  // namespace
 
+Dot FloorOf(const VersionVector& seen) {
+  Dot floor;
+  for (const VersionVector::Entry& entry : seen.entries()) {
+    if (IsPlain(entry.actor)) floor = std::max(floor, Dot{entry.actor, entry.counter});
+  }
+  return floor;
+}
+
 Record Merge(const Record& a, const Record& b, ConflictRule rule) {
   Record merged;
   merged.seen = a.seen;
@@ -128,6 +150,7 @@ Record Merge(const Record& a, const Record& b, ConflictRule rule) {
     }
   }
   DropSuperseded(merged);
+  if (!last_write_wins) DropBelowFloor(merged);
   return merged;
 }
 
@@ -141,11 +164,17 @@ void ApplyPut(Record& record, Version version, const CausalContext* context, Con
   if (!dead || context != nullptr) DropReplaced(record, context, version.dot, rule);
   if (context != nullptr) record.seen.Join(context->seen);
   record.seen.Add(version.dot);
+  DropBelowFloor(record, version.dot);
   if (dead || IsSuperseded(record.superseded, version.write_id)) return;
   record.versions.push_back(std::move(version));
 }
 
+bool MayHaveLostToFloor(const VersionVector& seen, const Dot& write) {
+  return write.actor.node != 0 && write < FloorOf(seen);
+}
+
 bool NoteSuperseded(Record& record, const NamedWrite& write) {
+  if (MayHaveLostToFloor(record.seen, write.dot)) return false;
   const bool is_here = std::any_of(record.versions.begin(), record.versions.end(),
                                    [&](const Version& version) { return version.dot == write.dot; });
   if (is_here || !record.seen.Covers(write.dot) || IsSuperseded(record.superseded, write.write_id))
@@ -168,6 +197,7 @@ void ApplyDelete(Record& record, const Dot& dot, const CausalContext& context, C
   DropReplaced(record, &context, dot, rule);
   record.seen.Join(context.seen);
   record.seen.Add(dot);
+  DropBelowFloor(record, dot);
 }
 
 CausalContext ContextOf(const Record& record) {

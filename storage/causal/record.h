@@ -3,6 +3,12 @@
 // Pure values: no clock, no I/O. Merge is commutative, associative and idempotent, and equal records have
 // equal canonical bytes (storage/format/record_codec.h). Replicas exchange whole records, never a lone
 // version: a vector with gaps would break associativity.
+//
+// A put or delete without a context is *plain*. It replaces every version with a lower dot, even one that its
+// coordinator has not seen. To show that, its dot names a *plain actor*. The highest such dot in a record's
+// vector is the record's *floor*, and no version below the floor survives. Being part of the vector, the
+// floor outlasts the expiry of its value, travels in contexts, and is collected with the tombstone.
+//
 // Source: the optimised observed-remove set (Bieniusa et al., 2012) over dots (Preguica et al., 2012).
 #pragma once
 
@@ -62,6 +68,19 @@ enum class ConflictRule : uint8_t {
   kLinearizable = 2,   // all dots are of one actor, so none are concurrent (storage/format/register_codec.h)
 };
 
+// Where siblings are kept, a node stamps plain writes under this twin of its actor. Other actors reach these
+// incarnations only after their node has lost 3,584 stores (FirstIncarnationOf).
+inline constexpr uint32_t kFirstPlainIncarnation = 0xE0000000;
+inline Actor PlainActorOf(const Actor& actor) {
+  return {actor.node, kFirstPlainIncarnation | actor.incarnation};
+}
+// Restored values have the node 0, and any incarnation.
+inline bool IsPlain(const Actor& actor) {
+  return actor.incarnation >= kFirstPlainIncarnation && actor.node != 0;
+}
+// The highest dot of a plain actor; its counter is 0 if there is none.
+Dot FloorOf(const VersionVector& seen);
+
 // A write by its two names: replicas know what they have by the dot, and by the id what they have yet to
 // meet.
 struct NamedWrite {
@@ -82,8 +101,8 @@ struct CausalContext {
 
 // Keeps a version that both hold, or that one holds and the other's vector does not cover; joins the vectors;
 // drops versions whose write id was superseded (a retried version that the other's vector covers is the news
-// of that: its own dot then stands for what superseded it). Under kLastWriteWins only the version with the
-// highest dot of the joined vectors survives; if that dot is a delete's, none does.
+// of that: its own dot then stands for what superseded it), and those below the floor. Under kLastWriteWins
+// only the version with the highest dot of the joined vectors survives; if that dot is a delete's, none does.
 Record Merge(const Record& a, const Record& b, ConflictRule rule = ConflictRule::kSiblings);
 
 // Adds `version` to `record`, dropping what `context` covers; with context == nullptr drops everything that
@@ -97,8 +116,12 @@ Record Merge(const Record& a, const Record& b, ConflictRule rule = ConflictRule:
 void ApplyPut(Record& record, Version version, const CausalContext* context,
               ConflictRule rule = ConflictRule::kSiblings);
 
-// For who knows that `write` was carried out: if the value is gone, further attempts stay dead. Returns
-// whether `record` is another one now.
+// Whether `write` may have lost against a plain write that was acknowledged before it began. It has then not
+// taken effect yet, and must get a higher dot. A restored value never does: it is stamped after a read.
+bool MayHaveLostToFloor(const VersionVector& seen, const Dot& write);
+
+// For who knows that `write` was carried out: if the value is gone, further attempts stay dead, unless it
+// MayHaveLostToFloor. Returns whether `record` is another one now.
 bool NoteSuperseded(Record& record, const NamedWrite& write);
 
 // For who answers a marked retry with the version that is here: that version is what the writer goes by, and

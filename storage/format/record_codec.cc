@@ -252,6 +252,13 @@ uint64_t SeenCounter(std::string_view record, const Actor& actor) {
   return HighestCounter(in, &actor);
 }
 
+VersionVector SeenOf(std::string_view record) {
+  ByteReader in(record);
+  if (in.Byte() != kRecordFormat) return {};
+  VersionVector seen = in.Vector();
+  return in.ok() ? seen : VersionVector();
+}
+
 uint64_t NewestCounter(std::string_view record) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return 0;
@@ -354,10 +361,8 @@ absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& th
 }
 
 std::string WithoutValues(std::string_view record) {
-  absl::StatusOr<Record> decoded = DecodeRecord(record);
-  if (!decoded.ok()) return std::string(record);
-  for (Version& version : decoded->versions) version.value.clear();
-  return EncodeRecord(*decoded);
+  const absl::StatusOr<Record> decoded = Decode(record, Values::kSkipped);
+  return decoded.ok() ? EncodeRecord(*decoded) : std::string(record);
 }
 
 bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired) {

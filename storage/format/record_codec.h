@@ -53,6 +53,9 @@ bool IsEmptyRecord(const RecordBytes& record);
 // checksum. 0 also when the bytes are not a record.
 uint64_t SeenCounter(std::string_view record, const Actor& actor);
 
+// The record's vector, read like SeenCounter.
+VersionVector SeenOf(std::string_view record);
+
 // The highest counter of the record's vector, read like SeenCounter.
 uint64_t NewestCounter(std::string_view record);
 

@@ -101,6 +101,7 @@ struct LoneKey {
                    const std::optional<std::string>& context) {
     log += " put " + value;
     last = value;
+    if (!context) uncovered.clear();
     uncovered.insert(value);
     const auto put = client.Put(key, value, {.keyspace = keyspace, .context = context});
     if (put.ok()) put_context = put->context;
@@ -131,7 +132,7 @@ struct LoneKey {
   std::string key;
   std::optional<std::string> last;  // nullopt: the key is deleted
   std::string put_context;          // from the last put
-  std::set<std::string> uncovered;  // values that neither a context nor a delete has covered
+  std::set<std::string> uncovered;  // values that neither a context nor a plain write has covered
   std::string log;
 };
 
@@ -190,11 +191,7 @@ class Workloads {
       std::vector<std::string> names(keys.size());
       std::ranges::transform(keys, names.begin(), &LoneKey::key);
       const auto reads = client.GetMany(names, options);
-      for (size_t i = 0; i < keys.size(); ++i) {
-        if (keys[i].Check(reads[i].value(), findings_) && keyspace == kSiblings) {
-          findings_.Count("siblings: extra siblings", reads[i]->values.size() - keys[i].last.has_value());
-        }
-      }
+      for (size_t i = 0; i < keys.size(); ++i) keys[i].Check(reads[i].value(), findings_);
       findings_.Count(keyspace + ": keys checked", keys.size());
     }
   }

@@ -204,11 +204,11 @@ TEST_F(AfterOutage, ReplicasThatAreMerelyLateCauseNoFurtherReads) {
   c.SetFilter([](size_t, size_t, const Message& message) { return !IsRepair(message); });
   c.Run(Seconds(60));
   ASSERT_EQ(c.HintsHeld(), 3u);
-  EXPECT_EQ(RequestsOfDelete(keys[3]), (std::map<std::string, int>{{"fetch", 1}, {"store", 2}}));
+  EXPECT_EQ(RequestsOfDelete(keys[3]), (std::map<std::string, int>{{"store", 2}}));
 }
 
-TEST_F(AfterOutage, AHealthyClusterReadsOnlyAMajority) {
-  const std::map<std::string, int> usual = {{"fetch", 1}, {"store", 2}};
+TEST_F(AfterOutage, InAHealthyClusterADeleteReadsNothing) {
+  const std::map<std::string, int> usual = {{"store", 2}};
   EXPECT_EQ(RequestsOfDelete(keys[0]), usual);
   Repair();
   keys.erase(keys.begin());

@@ -1,4 +1,5 @@
-// A restart leaves no sibling and fails no call, and a retry replaces only what came well before it.
+// A restart leaves no sibling and fails no call, and a retry replaces only what came well before it. That is
+// so even during an upgrade, when writes are not ordered.
 #include "tests/cases/scripted_cluster.h"
 
 namespace gyre::cases {
@@ -25,7 +26,7 @@ struct Restarting : testing::Test {
     ASSERT_EQ(cluster.OnDisk(0, "k").versions.at(0).value, "first");
   }
 
-  ScriptedCluster cluster;
+  ScriptedCluster cluster{{.orders_writes = false}};
 };
 
 TEST_F(Restarting, ANodeThatIsStillOwedHintsReplacesWhatItMissed) {

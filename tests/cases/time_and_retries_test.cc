@@ -160,7 +160,8 @@ TEST_P(Retries, OneThatReachedTheReplicasAfterALaterPutIsRememberedToo) {
   }
   cluster.Put(0, {.keyspace = "k", .key = "cart", .value = "third", .w = kAll});
   first.write_id = {2, 1};
-  cluster.Put(1, first);
+  // The first attempt may have lost against an earlier write, so the retry cannot report success.
+  EXPECT_TRUE(absl::IsUnknown(cluster.Ask(1, first).status));
   EXPECT_EQ(Values(), "third");
 }
 
@@ -175,7 +176,10 @@ TEST_P(Retries, OneWhoseValueOnlyAStaleReplicaHoldsStaysReplaced) {
   ApplyPut(record, {.dot = {{kStranger + 1, 1}, now + 2}, .write_id = {3, 2}, .value = "tea"}, &read);
   cluster.Inject(2, row_key, record);
 
-  cluster.Put(2, {.keyspace = "k", .key = "bag", .value = "milk", .write_id = {3, 1}, .retry = true});
+  const PutCall retry = {.keyspace = "k", .key = "bag", .value = "milk", .write_id = {3, 1}, .retry = true};
+  // Only where siblings are kept does the record prove that somebody had read the value.
+  EXPECT_EQ(cluster.Ask(2, retry).status.code(),
+            GetParam() == ConflictRule::kSiblings ? absl::StatusCode::kOk : absl::StatusCode::kUnknown);
   const std::vector<ReadValue> values = cluster.Get(2, {.keyspace = "k", .key = "bag"}).values;
   ASSERT_EQ(values.size(), 1u);
   EXPECT_EQ(values[0].value, "tea");

@@ -96,7 +96,34 @@ class FailoverPolicyTest : public testing::Test {
 // Two sixteenths of the timeout, the transfer rounded up, and twice the other node's answer.
 constexpr int64_t kHungAfterMs = 30 + 30 + 1 + 2;
 
-TEST_F(FailoverPolicyTest, WithSiblingsAWriteNeedsAContextToLeaveAtOnce) {
+TEST_F(FailoverPolicyTest, APlainWriteLeavesAtOnceIfAMajorityOrdersIt) {
+  for (const KeyspaceKind kind : {KeyspaceKind::kSiblings, KeyspaceKind::kLastWriteWins}) {
+    conditions = {.keyspace = kind, .orders_writes = true, .n = 3, .w = Replicas::Quorum()};
+    EXPECT_EQ(Stay(PutRequest{}), kHungAfterMs);
+    EXPECT_EQ(Stay(DeleteRequest{}), kHungAfterMs);
+    EXPECT_EQ(Stay(DeleteRequest{.w = Replicas::Count(2)}), kHungAfterMs);
+    EXPECT_EQ(Stay(DeleteRequest{.w = Replicas::One()}), 160);
+    conditions.local_quorums = true;
+    EXPECT_EQ(Stay(PutRequest{}), 160);
+    conditions.local_quorums = false;
+    conditions.w = Replicas::Count(1);
+    EXPECT_EQ(Stay(PutRequest{}), 160);
+  }
+}
+
+TEST_F(FailoverPolicyTest, TheRetryOfAnOrderedWriteIsAboveTheLimitWithoutWaitingForIt) {
+  conditions = {.keyspace = KeyspaceKind::kSiblings, .orders_writes = true, .w = Replicas::Quorum()};
+  const CallPtr del = Send(DeleteRequest{}, 6s);
+  calls.Take(del->id);
+  del->history().NoteLost();
+  EXPECT_EQ(del->history().retry_at(), now);
+  EXPECT_EQ(SendAgain(del, 6s)->bounds, (TimestampBounds{kEpochMs + 250, kEpochMs + 500}));
+  // A third attempt waits, or each would move the key further into the future.
+  del->history().NoteLost();
+  EXPECT_EQ(del->history().retry_at(), now + 250ms);
+}
+
+TEST_F(FailoverPolicyTest, DuringAnUpgradeAWriteNeedsAContextToLeaveAtOnce) {
   EXPECT_EQ(Stay(GetRequest{}), kHungAfterMs);
   EXPECT_EQ(Stay(PutRequest{.context = "seen"}), kHungAfterMs);
   EXPECT_EQ(Stay(DeleteRequest{.context = "seen"}), kHungAfterMs);
@@ -111,7 +138,7 @@ TEST_F(FailoverPolicyTest, EveryLinearizableWriteLeavesAtOnce) {
   EXPECT_EQ(Stay(PutRequest{}, 1min), 253);
 }
 
-TEST_F(FailoverPolicyTest, UnderLastWriteWinsOnlyAProtectedPutLeaves) {
+TEST_F(FailoverPolicyTest, DuringAnUpgradeNoLastWriteWinsDeleteLeaves) {
   for (const KeyspaceKind kind : {KeyspaceKind::kLastWriteWins, KeyspaceKind::kUnknown}) {
     conditions = {kind};
     EXPECT_EQ(Stay(PutRequest{.context = "seen"}), 160);

@@ -136,7 +136,7 @@ TEST(NodeFaults, SilenceIsOneButABrokenConnectionIsNot) {
 }
 
 TEST(Trials, AreGetsAndPutsThatMayBeRepeated) {
-  const WriteConditions siblings = {.keyspace = KeyspaceKind::kSiblings};
+  const WriteConditions siblings = {.keyspace = KeyspaceKind::kSiblings, .cluster_ms = 1};
   EXPECT_TRUE(SuitsTrial(GetRequest{}, {}));
   EXPECT_TRUE(SuitsTrial(PutRequest{}, siblings));
   EXPECT_FALSE(SuitsTrial(PutRequest{}, {.keyspace = KeyspaceKind::kLastWriteWins}));

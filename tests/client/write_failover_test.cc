@@ -21,6 +21,7 @@ struct WriteFailover : testing::Test {
     topology.set_cluster_id(1);
     topology.set_layout_epoch(1);
     topology.set_now_ms(kClusterMs);
+    topology.set_orders_writes(orders_writes);
     v1::Keyspace& keyspace = *topology.add_keyspaces();
     keyspace.set_name("default");
     keyspace.set_n(1);
@@ -43,6 +44,7 @@ struct WriteFailover : testing::Test {
     return requests;
   }
 
+  bool orders_writes = true;
   absl::Mutex mutex;
   std::optional<v1::SessionReply> first_reply;
   v1::SessionBatch requests;
@@ -84,7 +86,19 @@ TEST_F(WriteFailover, ADeleteWithAContextIsRetriedWhereSiblingsAreKept) {
             absl::OkStatus());
 }
 
-TEST_F(WriteFailover, ButNotUnderLastWriteWins) {
+TEST_F(WriteFailover, APlainDeleteIsRetriedAboveTheLimitOfItsFirstAttempt) {
+  ASSERT_EQ(Connect("siblings", {node.address()}).Delete("cart").status(), absl::OkStatus());
+  const v1::SessionBatch sent = Requests();
+  ASSERT_EQ(sent.requests_size(), 2);
+  const v1::DeleteRequest& first = sent.requests(0).delete_();
+  const v1::DeleteRequest& second = sent.requests(1).delete_();
+  EXPECT_TRUE(second.retry());
+  EXPECT_EQ(second.write_id(), first.write_id());
+  EXPECT_EQ(second.timestamp_floor_ms(), first.timestamp_limit_ms());
+}
+
+TEST_F(WriteFailover, ButNotDuringAnUpgrade) {
+  orders_writes = false;
   Client client = Connect("last-write-wins", {node.address()});
   EXPECT_EQ(client.Delete("cart", {.context = "seen"}).status().code(), absl::StatusCode::kUnknown);
 }

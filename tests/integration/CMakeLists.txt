@@ -61,6 +61,11 @@ target_link_libraries(pause_clients PRIVATE gyre_client)
 gyre_cold(pause_clients)
 gyre_use_rpc_pch(pause_clients)
 
+# The clients of tests/campaign/plain.py.
+add_executable(plain_clients ../campaign/plain_clients.cc)
+target_link_libraries(plain_clients PRIVATE gyre_client)
+gyre_cold(plain_clients)
+
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows programs/erase_rows.cc)
 target_link_libraries(erase_rows PRIVATE gyre_storage)

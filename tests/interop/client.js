@@ -119,8 +119,7 @@ async function write(kv, method, fields, prepareRetry) {
     } else if (failure.code !== UNAVAILABLE || !('gyre-acknowledgements-bin' in trailers)) {
       // This attempt may still have an effect, so whatever follows must get a higher timestamp.
       request.retry = true;
-      neededMs = request.timestamp_limit_ms;
-      if (method === 'Put') request.timestamp_floor_ms = neededMs;
+      request.timestamp_floor_ms = neededMs = request.timestamp_limit_ms;
       await timers.setTimeout(Math.max(0, limitPasses - performance.now()));
     }
   }
@@ -128,20 +127,17 @@ async function write(kv, method, fields, prepareRetry) {
 }
 
 function put(kv, fields) {
-  const started = performance.now();
-  return write(kv, 'Put', fields, (request, topology) => {
-    // The earlier of two clocks, so that one which is ahead cannot make the retry replace a later write.
-    const byNode = Math.floor(Number(topology.now_ms) - (performance.now() - started));
-    request.begun_ms = Math.min(request.stamp_ms, byNode);
+  return write(kv, 'Put', fields, (request) => {
+    request.begun_ms = request.stamp_ms;  // Without it, the retry would replace nothing.
     return true;
   });
 }
 
 function remove(kv, fields) {
   return write(kv, 'Delete', fields, (request, topology) => {
-    // Any other retry could delete a value that was written after the first attempt.
+    // During an upgrade, any other retry could delete a value that was written after the call.
     const conflict = topology.keyspaces.find(({name}) => name === (request.keyspace || 'default'))?.conflict;
-    return conflict === 'linearizable' || (conflict === 'siblings' && Boolean(request.context));
+    return topology.orders_writes || conflict === 'linearizable' || (conflict === 'siblings' && Boolean(request.context));
   });
 }
 

@@ -118,9 +118,7 @@ def write(kv, method, request, prepare_retry):
         elif code != StatusCode.UNAVAILABLE or "gyre-acknowledgements-bin" not in trailers:
             # This attempt may still have an effect, so whatever follows must get a higher timestamp.
             request.retry = True
-            needed_ms = request.timestamp_limit_ms
-            if isinstance(request, kv_pb2.PutRequest):
-                request.timestamp_floor_ms = needed_ms
+            request.timestamp_floor_ms = needed_ms = request.timestamp_limit_ms
             time.sleep(max(0, limit_passes - time.monotonic()))
     if request.retry:
         raise OutcomeUnknown() from failure
@@ -129,11 +127,9 @@ def write(kv, method, request, prepare_retry):
 
 def put(kv, key, value, **fields):
     request = kv_pb2.PutRequest(key=key, value=value, **fields)
-    started = time.monotonic()
 
-    def prepare_retry(topology):
-        # The earlier of two clocks, so that one which is ahead cannot make the retry replace a later write.
-        request.begun_ms = min(request.stamp_ms, int(topology.now_ms - (time.monotonic() - started) * 1000))
+    def prepare_retry(_):
+        request.begun_ms = request.stamp_ms  # Without it, the retry would replace nothing.
         return True
 
     return write(kv, kv.Put, request, prepare_retry)
@@ -143,9 +139,9 @@ def delete(kv, key, **fields):
     request = kv_pb2.DeleteRequest(key=key, **fields)
 
     def is_safe_to_retry(topology):
-        # Any other retry could delete a value that was written after the first attempt.
+        # During an upgrade, any other retry could delete a value that was written after the call.
         conflict = {k.name: k.conflict for k in topology.keyspaces}.get(request.keyspace or "default")
-        return conflict == "linearizable" or (conflict == "siblings" and request.HasField("context"))
+        return topology.orders_writes or conflict == "linearizable" or (conflict == "siblings" and request.HasField("context"))
 
     return write(kv, kv.Delete, request, is_safe_to_retry)
 

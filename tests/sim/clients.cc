@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/coordinator/call_checks.h"
+#include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 
 namespace gyre::sim {
@@ -16,12 +17,17 @@ constexpr int kAttemptsMax = 4;
 // On these nobody writes without having read, so that nothing may ever be overwritten unseen.
 bool Careful(const Key& key) { return key.name.back() % 2 == 0; }
 
+void VisitWrite(Call& call, const auto& visit) {
+  if (auto* const put = std::get_if<PutCall>(&call)) return visit(*put);
+  visit(std::get<DeleteCall>(call));
+}
+
 }  // namespace
 
 Clients::Clients(World& world, Cluster& cluster, size_t clients)
     : world_(world),
       cluster_(cluster),
-      strict_(world.random().Chance(0.5)),
+      strict_(cluster.view().layout.keyspaces.front().strict || world.random().Chance(0.3)),
       keys_(1 + world.random().Below(6)) {
   for (size_t i = 0; i < clients; ++i) {
     clients_.push_back(std::make_unique<Client>());
@@ -149,6 +155,10 @@ int Clients::Promised(int r, bool after_all, Micros start) const {
   return strict_ ? std::max(r - cluster_.UnnoticedCopiesSince(start), 0) : 0;
 }
 
+bool Clients::AsksStrict(const std::string& keyspace) const {
+  return strict_ && !(*FindKeyspace(cluster_.view(), keyspace))->strict;
+}
+
 void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims* context) {
   Random& random = world_.random();
   const WriteId write_id = {random.Next(), random.Next()};
@@ -160,11 +170,19 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
   const std::optional<ReplicaCount> w = MaybeCount(key);
   ++client.outstanding;
   const size_t node = cluster_.AnyNodeIn(client.region);
+  // Calls with a stamp do as the SDK does.
+  const uint64_t stamp_ms = write_id.low % 4 != 0 ? static_cast<uint64_t>(world_.wall_ms()) : 0;
+  const bool strict = AsksStrict(key.keyspace);
   if (is_delete)
-    return Attempt(
-        client, event,
-        DeleteCall{.keyspace = key.keyspace, .key = key.name, .w = w, .strict = strict_, .context = bytes},
-        node);
+    return Attempt(client, event,
+                   DeleteCall{.keyspace = key.keyspace,
+                              .key = key.name,
+                              .w = w,
+                              .strict = strict,
+                              .context = bytes,
+                              .write_id = write_id,
+                              .stamp_ms = stamp_ms},
+                   node);
   std::optional<int64_t> ttl_ms;
   if (random.Chance(0.1) && !IsMember(key)) {
     ttl_ms = 1000 + static_cast<int64_t>(random.Below(5000));
@@ -175,11 +193,11 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
                   .key = key.name,
                   .value = value,
                   .w = w,
-                  .strict = strict_,
+                  .strict = strict,
                   .context = bytes,
                   .ttl_ms = ttl_ms,
                   .write_id = write_id,
-                  .stamp_ms = write_id.low % 2 == 0 ? static_cast<uint64_t>(world_.wall_ms()) : 0},
+                  .stamp_ms = stamp_ms},
           node);
 }
 
@@ -216,12 +234,13 @@ int Clients::Lasting(EventId write, const WriteResult& written) const {
 void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   history_.Attempt(id);
   const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
-  if (auto* const put = std::get_if<PutCall>(&call); put != nullptr && put->stamp_ms != 0) {
-    const uint64_t from_ms = std::max(static_cast<uint64_t>(world_.wall_ms()), put->timestamp_limit_ms);
-    put->timestamp_limit_ms = from_ms + static_cast<uint64_t>(timeout.value / 3000);
-  }
-  const std::optional<ReplicaCount> asked =
-      std::holds_alternative<PutCall>(call) ? std::get<PutCall>(call).w : std::get<DeleteCall>(call).w;
+  std::optional<ReplicaCount> asked;
+  VisitWrite(call, [&](auto& write) {
+    asked = write.w;
+    if (write.stamp_ms == 0) return;
+    const uint64_t from_ms = std::max(static_cast<uint64_t>(world_.wall_ms()), write.timestamp_limit_ms);
+    write.timestamp_limit_ms = from_ms + static_cast<uint64_t>(timeout.value / 3000);
+  });
   const Key key = history_.event(id).key;
   writes_[id] = CallAt(key.keyspace, client.region, asked, true, history_.event(id).start);
   const auto answered = [this, id, key](const CallResult& result) {
@@ -237,7 +256,6 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
         cluster_.HoldersOf((*FindKeyspace(cluster_.view(), key.keyspace))->name, key.name), cluster_.Nodes());
   };
   const auto done = [this, &client, id, call, key, node](const CallResult* result) {
-    Random& random = world_.random();
     const Outcome outcome = Judge(result);
     history_.AttemptEnded(id, outcome,
                           outcome == Outcome::kOk ? Lasting(id, std::get<WriteResult>(result->result)) : 0,
@@ -245,6 +263,7 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     const Event& event = history_.event(id);
     if (outcome == Outcome::kOk) {
       --client.outstanding;
+      NoteOrder(id, std::get<WriteResult>(result->result));
       Claims& known = client.contexts[key];
       known.bytes = std::get<WriteResult>(result->result).context;
       known.claims = event.claims;
@@ -261,33 +280,80 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
       return;
     }
     if (RepeatsRemove(event, outcome)) return Attempt(client, id, call, cluster_.AnyNodeIn(client.region));
-    const auto* put = std::get_if<PutCall>(&call);
-    if (put == nullptr || event.attempts >= kAttemptsMax || random.Chance(0.3)) {
-      --client.outstanding;
-      return;
-    }
-    world_.Add(Count::kRetries);
-    PutCall again = *put;
-    // Those with a stamp do as the SDK does.
-    again.retry = again.stamp_ms == 0 || event.unknown;
-    again.begun_ms = again.stamp_ms;
-    if (outcome == Outcome::kUnknown) again.timestamp_floor_ms = put->timestamp_limit_ms;
-    if (result != nullptr && result->refusal) again.timestamp_limit_ms = result->refusal->stamp_ms;
-    const size_t to = random.Chance(0.5) ? node : cluster_.AnyNodeIn(client.region);
-    world_.In(random.Between({0}, Millis(300)),
-              [this, &client, id, again, to] { Attempt(client, id, again, to); });
+    Retry(client, id, call, node, result);
   };
   cluster_.Ask({.node = node, .call = call, .timeout = timeout, .answered = answered, .done = done});
 }
 
-void Clients::Explain(History::Read read, const GroupCall& call) {
+// `result` is that of the last attempt, at `node`.
+void Clients::Retry(Client& client, EventId id, Call call, size_t node, const CallResult* result) {
+  Random& random = world_.random();
+  const Event& event = history_.event(id);
+  const bool is_unknown = result == nullptr || absl::IsUnknown(result->status);
+  bool has_stamp = false;
+  VisitWrite(call, [&](auto& write) {
+    has_stamp = write.stamp_ms != 0;
+    write.retry = !has_stamp || event.unknown;
+    if (is_unknown) write.timestamp_floor_ms = write.timestamp_limit_ms;
+    if (result != nullptr && result->refusal) write.timestamp_limit_ms = result->refusal->stamp_ms;
+  });
+  if (auto* const put = std::get_if<PutCall>(&call)) put->begun_ms = put->stamp_ms;
+  const bool is_safe =
+      !event.is_delete || (has_stamp && cluster_.invariants().last_unordered_at() < event.start);
+  if (!is_safe || event.attempts >= kAttemptsMax || random.Chance(0.3)) {
+    --client.outstanding;
+    return;
+  }
+  world_.Add(Count::kRetries);
+  if (!has_stamp) history_.NoteUnbounded(id);
+  const size_t to = random.Chance(0.5) ? node : cluster_.AnyNodeIn(client.region);
+  world_.In(random.Skewed(Millis(1), Millis(300)),
+            [this, &client, id, call, to] { Attempt(client, id, call, to); });
+}
+
+// Timestamps decide beside a refilling replica, which cannot object, and where a fallback has counted.
+void Clients::NoteOrder(EventId write, const WriteResult& written) {
+  const Event& event = history_.event(write);
+  if (written.fallbacks == 0 && event.attempts == 1) on_primaries_.insert(write);
+  const GroupCall call =
+      CallAt(event.key.keyspace, writes_.at(write).region, ReplicaCount{}, false, event.start);
+  const int majority = Needed(event.key.keyspace, call);
+  if (NeededFor(write) < majority || cluster_.invariants().last_refill_at() >= event.start) return;
+  if (!strict_ && (world_.regions() || !on_primaries_.contains(write))) return;
+  History::Read round = {.key = event.key,
+                         .start = event.start,
+                         .end = world_.now(),
+                         .r = std::max(majority - cluster_.UnnoticedCopiesSince(event.start), 0),
+                         .n = Replicas(event.key.keyspace)};
+  Describe(round, call);
+  if (!strict_) {
+    round.copies_in_group = [&](const Event& earlier) {
+      return on_primaries_.contains(earlier.id) && round.r + earlier.w > round.n ? earlier.w : 0;
+    };
+  }
+  history_.Ordered(write, round);
+  world_.Add(Count::kOrderedWrites);
+}
+
+void Clients::CheckNoOlder(const History::Read& read, const GetResult& get) {
+  if (!strict_ || world_.regions() || read.spoiled || read.r < Majority(read.n)) return;
+  const uint32_t keyspace = (*FindKeyspace(cluster_.view(), read.key.keyspace))->id;
+  const CausalContext context = DecodeContext(get.context, keyspace, read.key.name).value_or(CausalContext{});
+  if (std::string sentence = history_.CheckNoOlder(read, context.seen, cluster_.invariants().highest_cut());
+      !sentence.empty())
+    world_.Violated(sentence);
+}
+
+void Clients::Describe(History::Read& read, const GroupCall& call) {
   const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
   const std::string row_key =
       MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name);
   read.spoiled = cluster_.invariants().IsSpoiled(row_key);
   for (const std::string& value : read.values) {
     if (cluster_.ledger().HasLostEveryDelete(row_key, value)) read.may_return.push_back(value);
+    if (cluster_.invariants().DotsOf(value).size() > 1) read.stamped_again.push_back(value);
   }
+  read.ordered_since = cluster_.invariants().last_unordered_at();
   read.leavers = LeaversOf(read.key, read.start);
   if (world_.regions()) {
     read.n = GroupOfCaller(keyspace, call.region).copies;
@@ -295,6 +361,10 @@ void Clients::Explain(History::Read read, const GroupCall& call) {
       return read.converged || Meets(call, write.id) ? NeededFor(write.id) : 0;
     };
   }
+}
+
+void Clients::Explain(History::Read& read, const GroupCall& call) {
+  Describe(read, call);
   if (std::string sentence = history_.Check(read); !sentence.empty()) world_.Violated(sentence);
 }
 
@@ -321,6 +391,7 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
     read.all_expired = all_expired_;
     read.converged = good != nullptr;
     Explain(read, call);
+    CheckNoOlder(read, get);
     if (good != nullptr) ++*good;
     if (client == nullptr || !world_.ok()) return;
     Claims& known = client->contexts[key];
@@ -333,13 +404,14 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
     }
     if (then) then();
   };
-  cluster_.Ask(
-      {.node = node,
-       .call =
-           GetCall{.keyspace = key.keyspace, .key = key.name, .r = r, .strict = strict_ || good != nullptr},
-       .timeout = good != nullptr ? Seconds(5) : timeout,
-       .answered = [](const CallResult&) {},
-       .done = done});
+  cluster_.Ask({.node = node,
+                .call = GetCall{.keyspace = key.keyspace,
+                                .key = key.name,
+                                .r = r,
+                                .strict = AsksStrict(key.keyspace) || good != nullptr},
+                .timeout = good != nullptr ? Seconds(5) : timeout,
+                .answered = [](const CallResult&) {},
+                .done = done});
 }
 
 // One page after the other until the scan is complete.
@@ -379,14 +451,14 @@ void Clients::CheckScan(const Scan& scan) {
     if (key.keyspace != scan.call.keyspace || !scan.Covers(key.name)) continue;
     const auto row = scan.rows.find(key.name);
     const GroupCall call = CallAt(key.keyspace, scan.region, std::nullopt, false, scan.start);
-    Explain({.key = key,
-             .values = row == scan.rows.end() ? std::vector<std::string>() : row->second,
-             .start = scan.start,
-             .end = world_.now(),
-             .r = Promised(Needed(key.keyspace, call), false, scan.start),
-             .n = Replicas(scan.call.keyspace),
-             .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict},
-            call);
+    History::Read read = {.key = key,
+                          .values = row == scan.rows.end() ? std::vector<std::string>() : row->second,
+                          .start = scan.start,
+                          .end = world_.now(),
+                          .r = Promised(Needed(key.keyspace, call), false, scan.start),
+                          .n = Replicas(scan.call.keyspace),
+                          .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict};
+    Explain(read, call);
   }
 }
 

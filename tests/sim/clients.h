@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,7 +63,14 @@ class Clients {
   void BeginScan(Client& client, const Key& key);
   void ScanOn(Client& client, const std::shared_ptr<Scan>& scan);
   void CheckScan(const Scan& scan);
-  void Explain(History::Read read, const GroupCall& call);
+  // Completes `read` with what the judge must know of the cluster. It refers to `call`.
+  void Describe(History::Read& read, const GroupCall& call);
+  void Explain(History::Read& read, const GroupCall& call);
+  void NoteOrder(EventId write, const WriteResult& written);
+  void CheckNoOlder(const History::Read& read, const GetResult& get);
+  void Retry(Client& client, EventId id, Call call, size_t node, const CallResult* result);
+  // Whether calls must ask for strict quorums, because the keyspace has none.
+  bool AsksStrict(const std::string& keyspace) const;
   // Whether a read that ends now must meet that write, with regions.
   bool Meets(const GroupCall& read, EventId write) const;
   GroupCall CallAt(const std::string& keyspace, const std::string& region,
@@ -89,6 +97,7 @@ class Clients {
   size_t keys_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::map<EventId, GroupCall> writes_;
+  std::set<EventId> on_primaries_;  // These were acknowledged at their first attempt, and by no fallback.
   uint64_t written_ = 0;
   std::map<NodeId, std::optional<Micros>> left_at_;  // nullopt: that member has yet to hand over.
   bool all_expired_ = false;

@@ -72,7 +72,11 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
   if (world_.watchers()) layout = *WithKeyspace(layout, {.name = kWatched});
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
-  for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
+  const bool strict = random.Chance(0.3);
+  for (KeyspaceSpec& keyspace : layout.keyspaces) {
+    keyspace.partition = DrawPartitionRule(world_);
+    if (!keyspace.linearizable()) keyspace.strict = strict;
+  }
   return layout;
 }
 
@@ -397,6 +401,15 @@ void Cluster::BeginFaults(Micros end) {
     const size_t far = AnyNode();
     const Wire wire = {random.Skewed(Millis(5), Millis(60)), 100'000 + random.Below(1'000'000)};
     for (size_t from = 0; from < nodes_.size(); ++from) link(from, far).wire = wire;
+  }
+  if (random.Chance(0.15)) {  // An upgrade is under way at first, or a node goes back in the end.
+    const size_t old = AnyNode();
+    const Micros change = world_.now() + random.Between({0}, end - world_.now());
+    const bool goes_back = random.Chance(0.3);
+    world_.At(goes_back ? change : world_.now(), [this, old] {
+      if (!healed_) RunOldVersion(*nodes_[old]);
+    });
+    if (!goes_back) world_.At(change, [this, old] { controls_[old]->SetRelease(kOwnLevel); });
   }
   if (loses()) BeginLosses(end);
   BeginRegionFaults(end);

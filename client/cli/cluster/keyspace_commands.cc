@@ -245,7 +245,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
   Explain(
       *create,
       "When two clients write one key at the same time, --conflict decides:\n"
-      "  siblings         Both values are kept, and the next reader merges them.\n"
+      "  siblings         Both values are kept, if the puts pass contexts. A reader merges them.\n"
       "  last-write-wins  The later value is kept.\n"
       "  linearizable     The replicas agree on an order. Conditions, locks and counters need this.\n\n"
       "The keys of a partition are stored together and in order, so that gyre range can read them. You "

@@ -455,7 +455,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
             "For one key, get prints the exact bytes of its value. For several, it prints one line of JSON "
             "each. It exits with 3 if a key is missing.\n"
             "\n"
-            "When two clients write a key concurrently, Gyre keeps both values as siblings. A plain get then "
+            "When two clients put a key with the same context, Gyre keeps both values as siblings. A plain "
+            "get then "
             "exits with 4, and shows them with a context. To resolve them, put the value that you want with "
             "that context. That put replaces exactly the siblings that you read.",
             {{"Read a key", "gyre get greeting"},

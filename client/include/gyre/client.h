@@ -136,16 +136,13 @@ class GYRE_EXPORT Client {
   /// `region` of `options` are not used.
   Client(std::shared_ptr<Connection> connection, const Options& options);
 
-  /// Writes a value. Without a context, it replaces the versions that the coordinator holds. So it usually
-  /// replaces a concurrent write, but leaves one as a sibling if that had another coordinator. All clients on
-  /// one machine use the same coordinator for a key while that node is healthy. To be sure of replacing what
-  /// another machine has just written, pass a context.
+  /// Writes a value. Without a context, it replaces every write that was acknowledged before the call, and
+  /// leaves no sibling. With one, it replaces the versions that the context covers.
   absl::StatusOr<PutResult> Put(std::string key, std::string value, const PutOptions& options = {});
   /// Reads all siblings of the key, and their context. A missing key is not an error.
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
-  /// Deletes a key. Without a context, it deletes the versions that a quorum read finds. Where siblings are
-  /// kept, a concurrent write survives. In a last-write-wins keyspace it deletes any earlier write, whatever
-  /// the context, so calling it again after an unknown outcome can delete a value written in between.
+  /// Deletes a key. With a context, a concurrent write survives where siblings are kept. Otherwise it removes
+  /// every earlier write, so calling it again after an unknown outcome can delete a value written in between.
   absl::StatusOr<DeleteResult> Delete(std::string key, const DeleteOptions& options = {});
   /// Adds `delta` to a counter in a linearizable keyspace. A retry never adds twice. A counter is a signed
   /// 64-bit integer in decimal, and an absent key counts as 0. Fails with FAILED_PRECONDITION if the value is

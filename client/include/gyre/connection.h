@@ -71,7 +71,7 @@ struct DeleteRequest {
   bool strict = false;
   std::optional<std::string> context = {};
   std::optional<uint64_t> if_version = {};
-  /// `write_id`, `retry` and `stamp_ms` are as in PutRequest. Only linearizable keyspaces use them.
+  /// `write_id`, `retry` and `stamp_ms` are as in PutRequest.
   std::string write_id = {};
   bool retry = false;
   uint64_t stamp_ms = 0;

@@ -112,7 +112,7 @@ struct DeleteOptions {
   std::string keyspace = {};
   std::optional<Replicas> w = {};
   bool strict = false;  ///< count only primary replicas, not fallback nodes
-  /// Deletes the versions that this context covers. Unset: those that a quorum read finds. In a
+  /// Deletes the versions that this context covers. Unset: all earlier ones. In a
   /// last-write-wins keyspace the context does not limit the delete, which also removes a newer value.
   std::optional<std::string> context = {};
   std::optional<std::chrono::milliseconds> timeout = {};
@@ -244,7 +244,8 @@ struct DeleteResult {
   uint32_t acks = 0;
   uint32_t fallbacks = 0;
   uint64_t version = 0;  ///< see PutResult::version
-  /// The key had no value. Always false for a delete with a context in a keyspace that is not linearizable.
+  /// The key had no value, by the replicas that acknowledged the delete. Outside linearizable keyspaces, it
+  /// is false for a delete with a context, and may be false after a failover.
   bool was_absent = false;
 };
 /// One version of a key.

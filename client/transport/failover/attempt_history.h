@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 
 #include "client/transport/failover/retry_safety.h"
@@ -18,6 +19,10 @@ struct ClientStatistics;
 // Times in milliseconds are the cluster's. It belongs to the transport while an attempt is outstanding, and
 // otherwise to the call.
 struct AttemptHistory {
+  // How far ahead the limit of a plain write usually is. A retry's timestamp is at most this far in the
+  // future.
+  static constexpr std::chrono::milliseconds kPlainWindow{250};
+
   // Of the last attempt that was sent.
   RetrySafety safety = RetrySafety::kUnsafe;
   uint64_t limit_ms = 0;
@@ -45,8 +50,11 @@ struct AttemptHistory {
     ++refusals;
     needed_ms = timestamp_ms;
   }
-  // The earliest time for the next attempt. An earlier retry would need a timestamp in the future.
-  TimePoint retry_at() const { return safety == RetrySafety::kAfterLimit ? floor_at : TimePoint(); }
+  // The earliest time for the next attempt.
+  TimePoint retry_at() const {
+    if (safety == RetrySafety::kAboveLimit) return floor_at - kPlainWindow;
+    return safety == RetrySafety::kAfterLimit ? floor_at : TimePoint();
+  }
 };
 
 // timestamp_floor_ms and timestamp_limit_ms of kv.proto.

@@ -35,8 +35,6 @@ FailoverPolicy::Duration FailoverPolicy::PingPatience(const Outstanding::Entry& 
 // How long the coordinator has to give this attempt its timestamp.
 FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entry& call,
                                                          TimePoint now) const {
-  // If its node crashes, a last-write-wins put must wait this long before its retry.
-  constexpr Duration kLastWriteWinsWindow = milliseconds(250);
   // A write with a context does harm only once tombstones have been collected, so clock skew need not refuse
   // it. gyre-http keeps a key blocked for this margin (kContextGrace).
   constexpr Duration kClockMargin = std::chrono::seconds(4);
@@ -44,9 +42,8 @@ FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entr
   const Duration left = std::max(call.last - now, Duration{});
   const RetrySafety safety = call.history->safety;
   if (safety == RetrySafety::kSafe) return left + kClockMargin;
-  if (safety != RetrySafety::kMayLeaveSibling && safety != RetrySafety::kAfterLimit) return left;
-  const Duration least =
-      safety == RetrySafety::kAfterLimit ? std::min(left / 3, kLastWriteWinsWindow) : left / 3;
+  if (!IsRepeatable(safety)) return left;
+  const Duration least = std::min<Duration>(left / 3, AttemptHistory::kPlainWindow);
   Duration window = std::max({least, std::min(left / 2, TransferTimeOf(calls_.sent_bytes())),
                               2 * statistics_.write_latency.value()});
   for (int i = 0; i < std::min(call.history->refusals, kDoublingsMax) && window < left; ++i) window *= 2;
@@ -56,16 +53,20 @@ FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entr
 void FailoverPolicy::SetTimeouts(Outstanding::Entry& call, TimePoint now) const {
   const AttemptHistory& history = *call.history;
   TimePoint& deadline = call.options.deadline;
+  // The caller gives a delete its whole timeout, because it does not know whether it can be repeated.
+  if (IsRepeatable(history.safety) && std::holds_alternative<DeleteRequest>(call.exchange->request())) {
+    call.patience = AttemptTimeoutOf(call.options.time_allowed);
+    deadline = std::min(deadline, now + call.patience);
+  }
   switch (history.safety) {
     case RetrySafety::kSafe:
       call.early_at = now + TransferTimeOf(call.bytes);
-      // The caller gives a delete its whole timeout, because it does not know the keyspace.
-      if (std::holds_alternative<DeleteRequest>(call.exchange->request())) {
-        call.patience = AttemptTimeoutOf(call.options.time_allowed);
-        deadline = std::min(deadline, now + call.patience);
-      }
       break;
-    case RetrySafety::kMayLeaveSibling:
+    case RetrySafety::kAboveLimit:
+      call.early_at =
+          std::max(now + TransferTimeOf(call.bytes), history.limit_at - AttemptHistory::kPlainWindow);
+      deadline = std::max(deadline, history.limit_at);
+      break;
     case RetrySafety::kAfterLimit:
       call.early_at = std::max(history.limit_at, call.added_at + Duration(call.options.time_allowed) / 3);
       deadline = std::max(deadline, history.limit_at);
@@ -92,11 +93,12 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
   TimestampBounds bounds;
   if (conditions.cluster_ms != 0 && conditions.keyspace != KeyspaceKind::kLinearizable) {
     const Duration window = TimestampWindow(call, now);
-    if (now >= history.floor_at) bounds.floor_ms = history.floor_ms;
+    const bool has_floor = now >= history.floor_at || history.safety == RetrySafety::kAboveLimit;
+    if (has_floor) bounds.floor_ms = history.floor_ms;
     bounds.limit_ms = std::max({conditions.cluster_ms, history.needed_ms, bounds.floor_ms}) +
                       static_cast<uint64_t>(window / milliseconds(1));
     history.limit_ms = bounds.limit_ms;
-    history.limit_at = now + window;
+    history.limit_at = (has_floor ? std::max(now, history.floor_at) : now) + window;
   }
   SetTimeouts(call, now);
   Queued(call.options.deadline);

@@ -14,15 +14,21 @@ enum class KeyspaceKind : uint8_t { kUnknown, kSiblings, kLastWriteWins, kLinear
 // What the client knows when it sends a write.
 struct WriteConditions {
   KeyspaceKind keyspace = KeyspaceKind::kUnknown;
-  uint64_t cluster_ms = 0;  // The cluster's time, in milliseconds since 1970; 0 if it is not known.
+  uint64_t cluster_ms = 0;     // The cluster's time, in milliseconds since 1970; 0 if it is not known.
+  bool orders_writes = false;  // Topology.orders_writes
+  bool local_quorums = false;
+  int n = 0;                     // The keyspace's copies in all regions; 0 if it is not known.
+  Replicas w = Replicas::One();  // the keyspace's
 };
 
 enum class RetrySafety : uint8_t {
-  kSafe,             // A read, a linearizable write, or a write with a context where siblings are kept.
-  kMayLeaveSibling,  // A put without a context where siblings are kept.
-  kAfterLimit,       // A last-write-wins put. It may be repeated once its timestamp limit has passed.
-  kUnprotected,      // The same without the cluster's time. It is repeated only if its connection breaks.
-  kUnsafe,           // Any other delete, whose retry could remove a later value.
+  kSafe,  // A read, a linearizable write, or a write with a context where siblings are kept.
+  // The others are plain writes: those without a context, and all under last-write-wins.
+  kAboveLimit,  // Its retry gets a timestamp above the limit of this attempt, and need not wait.
+  kAfterLimit,  // The same, but no majority orders later writes above that. So the retry waits for the limit.
+  kUnprotected,  // A put without the cluster's time. It is repeated only if its connection breaks.
+  kUnsafe,       // A delete without the cluster's time, or during an upgrade. Its retry could remove a later
+                 // value.
 };
 
 // Whether a call may leave a node whose connection still works.

@@ -33,6 +33,12 @@ absl::Status WriteLost(const Quorum& quorum, NodeId exhausted) {
                            exhausted ? FailureReason::kReplicaExhausted : FailureReason::kUntold);
 }
 
+absl::Status SecondRoundFailed(absl::StatusCode why) {
+  return OutcomeUnknown(
+      "a replica has a write with a later timestamp, and this attempt could not get a higher one (" +
+      absl::StatusCodeToString(why) + ")");
+}
+
 absl::Status ShutsDown() {
   return WithAcks(absl::UnavailableError("this node is shutting down; nothing was changed. Ask another node"),
                   {0, 1});
@@ -68,6 +74,13 @@ absl::Status ReadTimedOut(const Quorum& quorum) {
 
 absl::Status ReadLost(const Turn& turn, const ReplicaSet& readers, const Quorum& quorum) {
   return WithAcks(absl::UnavailableError(DescribeMissing(turn, readers, quorum.need())), CountsOf(quorum));
+}
+
+absl::Status WriteBackFailed(const Quorum& quorum) {
+  return WithAcks(absl::UnavailableError("the replicas of this key differ, and " + CountText(quorum) +
+                                         "stored its latest state, so a later read could be older. Check for "
+                                         "full or hung disks with gyre cluster status, or read with R = 1"),
+                  CountsOf(quorum));
 }
 
 absl::Status NotSeenYet() {

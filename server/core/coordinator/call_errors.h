@@ -17,6 +17,7 @@ namespace gyre {
 absl::Status OutcomeUnknown(const std::string& why);
 absl::Status WriteTimedOut(const Quorum& quorum);
 absl::Status WriteLost(const Quorum& quorum, NodeId exhausted = {});  // Too many replicas have failed.
+absl::Status SecondRoundFailed(absl::StatusCode why);                 // It could not begin; see objections.h.
 
 // UNAVAILABLE with counts.
 absl::Status ShutsDown();
@@ -27,6 +28,9 @@ absl::Status FloorTooHigh(int need);    // See timestamp_floor_ms there.
 absl::Status ReadTimedOut(const Quorum& quorum);
 // Too many of `readers` are down, or have failed.
 absl::Status ReadLost(const Turn& turn, const ReplicaSet& readers, const Quorum& quorum);
+
+// Too few replicas have stored what a read has found; see write_back.h.
+absl::Status WriteBackFailed(const Quorum& quorum);
 
 // UNAVAILABLE: no replica that answers is as recent as the context of a read.
 absl::Status NotSeenYet();

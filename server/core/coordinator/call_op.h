@@ -47,6 +47,8 @@ class CallOp {
   void SetAlarm(Micros when) const;
   void Reply(const Turn& turn, CallResult&& result);
   void ReplyError(const Turn& turn, absl::Status status);
+  // In place of a reply: a new operation takes over the call, while this one lingers.
+  void HandOver() { has_replied_ = true; }
 
   // These three remove the operation from the table. The object stays valid until the current event returns.
   void End();                                        // after the reply

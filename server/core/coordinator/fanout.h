@@ -136,6 +136,13 @@ class Fanout {
     return false;
   }
 
+  bool HasMajorityOfPrimaries() const {
+    int answers = 0;
+    for (int slot = 0; slot < replicas_.size(); ++slot)
+      answers += !replicas_.hint_for(slot) && quorum_.SaidYes(slot);
+    return 2 * answers > replicas_.size();
+  }
+
   Verdict verdict() const { return extended_until() ? Verdict::kPending : quorum_.verdict(); }
   const Quorum& quorum() const { return quorum_; }
   const ReplicaSet& replicas() const { return replicas_; }

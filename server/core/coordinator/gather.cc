@@ -43,7 +43,12 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
   if (slot < 0) return fanout_.verdict();
   if (reply.code != absl::StatusCode::kOk) return fanout_.Failed(turn, slot, Ask(turn, op));
   recall_.replaced = recall_.replaced || reply.replaced;
+  recall_.has_arrived |= reply.replaced || reply.below_floor || reply.attempt.witnesses != 0;
   recall_.memory_ms = std::max(recall_.memory_ms, reply.memory_ms);
+  if (reply.attempt.witnesses != 0 && reply.attempt.limit_ms >= limit_ms_) {
+    ++recall_.witnesses;
+    recall_.witnesses_needed = std::min<int>(recall_.witnesses_needed, reply.attempt.witnesses);
+  }
   if (!write_id_.empty() && reply.record != nullptr) {
     const Record record = DecodeRecord(*reply.record).value_or(Record{});  // Merged reports damage
     if (const Version* const version = FindWrite(record, write_id_)) recall_.held = version->dot;
@@ -110,6 +115,13 @@ std::vector<NodeId> Gather::Stale(const RecordBytes& merged) const {
       stale.push_back(fanout_.replicas()[slot]);
   }
   return stale;
+}
+
+std::optional<bool> Gather::HasSeen(NodeId node, const VersionVector& seen) const {
+  const int slot = fanout_.replicas().SlotOf(node);
+  if (slot < 0 || (good_ >> slot & 1) == 0 || fanout_.replicas().hint_for(slot)) return std::nullopt;
+  const RecordBytes& record = records_[static_cast<size_t>(slot)].record;
+  return record != nullptr && SeenOf(*record).Covers(seen);
 }
 
 }  // namespace gyre

@@ -18,10 +18,16 @@ class Gather {
  public:
   Gather() = default;
   // REQUIRES: 1 <= need <= replicas.size().
-  // `write_id`, `marks`: as in peer::FetchRow.
-  Gather(const ReplicaSet& replicas, int need, std::string row_key, const WriteId& write_id = {},
-         bool marks = true)
-      : fanout_(replicas, need), row_key_(std::move(row_key)), write_id_(write_id), marks_(marks) {}
+  Gather(const ReplicaSet& replicas, int need, std::string row_key)
+      : fanout_(replicas, need), row_key_(std::move(row_key)) {}
+
+  // Also asks what the replicas remember of a write; see peer::FetchRow. Attempts whose timestamp limit is
+  // below `limit_ms` are not the previous one. Call it before Start.
+  void AskAbout(const WriteId& write_id, bool marks, uint64_t limit_ms) {
+    write_id_ = write_id;
+    marks_ = marks;
+    limit_ms_ = limit_ms;
+  }
 
   // The answers may then lack their values, so they are no use for read repair. Call it before Start.
   void OmitValues() { without_values_ = true; }
@@ -34,11 +40,16 @@ class Gather {
   Verdict Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply reply);
   Verdict Lost(const Turn& turn, OpId op, NodeId node);
 
-  // What the replicas that answered remember of the put that is retried.
+  // What the replicas that answered remember of the write that is retried.
   struct Recall {
-    bool replaced = false;    // one has stored it, and holds its value no more
-    uint64_t memory_ms = 0;   // the longest time for which one knows all its puts
-    std::optional<Dot> held;  // one still holds its value, which a merge with the others may drop
+    bool replaced = false;     // one has stored it, and holds its value no more
+    uint64_t memory_ms = 0;    // the longest time for which one knows all its puts
+    std::optional<Dot> held;   // one still holds its value, which a merge with the others may drop
+    bool has_arrived = false;  // one has stored some attempt of it, whatever became of that
+    // So many remember the previous attempt, and so many must (peer::Attempt).
+    int witnesses = 0;
+    int witnesses_needed = Quorum::kSlotsMax;
+    bool is_complete() const { return witnesses >= witnesses_needed; }
   };
   Recall recall() const { return recall_; }
 
@@ -61,6 +72,8 @@ class Gather {
   bool MustAskAgain() const;
   // The primaries that answered with something else than `merged`: read repair owes it to them.
   std::vector<NodeId> Stale(const RecordBytes& merged) const;
+  // Whether `node` is a primary whose answer has seen all of `seen`. Returns nullopt if it has given none.
+  std::optional<bool> HasSeen(NodeId node, const VersionVector& seen) const;
 
  private:
   auto Ask(const Turn& turn, OpId op) const;
@@ -69,6 +82,7 @@ class Gather {
   Fanout fanout_;
   std::string row_key_;
   WriteId write_id_;
+  uint64_t limit_ms_ = 0;
   Recall recall_;
   uint64_t forgotten_ = 0;  // these two as in Cuts, at the start
   uint64_t highest_ = 0;

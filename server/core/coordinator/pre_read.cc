@@ -26,36 +26,37 @@ bool WritesMayBeAheadOfClock(const Turn& turn, const OpEnv& env, const Record& l
 
 // A write that gets its timestamp after its timestamp limit is refused, however long its deadline is.
 Micros LastMomentToBegin(const Turn& turn, const WriteRequest& request, Micros deadline) {
-  const uint64_t limit_ms =
-      std::visit([](const auto& each) { return each.timestamp_limit_ms; }, request.call);
+  const uint64_t limit_ms = request.timestamp_limit_ms();
   const auto left_ms = static_cast<uint64_t>((deadline - turn.now.steady).value / 1000);
   if (limit_ms == 0 || limit_ms >= turn.time_ms + left_ms) return deadline;
   return turn.now.steady + Millis(static_cast<int64_t>(limit_ms - std::min(limit_ms, turn.time_ms)));
 }
 
 Gather GatherFor(const Turn& turn, const WriteRequest& request, std::string_view region) {
-  const WriteId retried = request.is_retry() ? request.put()->write_id : WriteId{};
-  const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
   if (request.restores) {
     const KeyspaceSpec& keyspace = AsRead(turn, *request.keyspace);
     const int need = ReadersBeforeRestore(turn.reads()->ReplicationOf(keyspace).GroupOf(region));
-    return {ReplicaSet::Of(*turn.reads(), keyspace, request.token), need, request.row_key, retried,
-            has_siblings};
+    return {ReplicaSet::Of(*turn.reads(), keyspace, request.token), need, request.row_key};
   }
   const ReplicaSet readers = ReadersOf(turn, *request.keyspace, request.token, request.strict, region);
-  return {readers, Majority(readers.size()), request.row_key, retried, has_siblings};
+  return {readers, Majority(readers.size()), request.row_key};
 }
 
 }  // namespace
 
 std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, const WriteRequest& request,
-                                        const Record& local, const ReplicaSet& replicas,
+                                        const Record& local, const WriteRoute& route,
                                         bool coordinates_as_fallback) {
   using enum PreReadReason;
   assert(!request.restores);
   const std::optional<CausalContext>& context = request.context;
   if (request.is_retry()) return kRetry;
-  if (request.is_delete() && !context) return kDeleteWithoutContext;
+  if (request.is_delete() && !context) {
+    const bool after_sloppy_outage =
+        !request.keyspace->strict &&
+        (coordinates_as_fallback || env.replica.expected_hints().any(turn.now.steady));
+    if (!request.is_ordered || after_sloppy_outage) return kDeleteWithoutContext;
+  }
   if (!request.is_delete() && request.put()->keep_expiry) return kKeepsExpiry;
   if (!env.replica.state().IsComplete(request.row_key)) return kCopyIncomplete;
   if (HasFutureContext(turn, env.limits, request, local)) return kFutureContext;
@@ -63,9 +64,11 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
   if (context && AddsToFullPartition(env, request, local)) return kFullPartition;
 
   if (coordinates_as_fallback) return std::nullopt;  // No primary replica is up for a best-effort read.
-  const ConflictRule rule = request.keyspace->conflict;
-  if (rule == ConflictRule::kSiblings && !context && env.restarts.Unsettles(replicas)) return kRecentRestart;
-  if (rule == ConflictRule::kLastWriteWins && WritesMayBeAheadOfClock(turn, env, local)) return kClockSkew;
+  const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
+  if (!request.is_ordered && has_siblings && !context && env.restarts.Unsettles(route.replicas))
+    return kRecentRestart;
+  const bool timestamps_decide = request.is_ordered ? !route.needs_majority() : !has_siblings;
+  if (timestamps_decide && WritesMayBeAheadOfClock(turn, env, local)) return kClockSkew;
   return std::nullopt;
 }
 
@@ -87,9 +90,13 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
     fanout.AllowExtension(now, LastMomentToBegin(turn, request, deadline));
   // Only this write is sure to remove every version that it reads.
   if (reason == PreReadReason::kDeleteWithoutContext) gather_.OmitValues();
+  if (request.is_retry()) {
+    const bool marks = request.keyspace->conflict == ConflictRule::kSiblings && !request.is_plain;
+    gather_.AskAbout(request.write_id(), marks, request.timestamp_floor_ms());
+  }
   gather_.Start(turn, op, env.replica.cuts());
   for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
-  // A put is usually retried because a replica hangs, and it has little time left for a hedged request.
+  // A write is usually retried because a replica hangs, and it has little time left for a hedged request.
   if (reason == PreReadReason::kRetry) gather_.AskNext(turn, op);
   env.ops.SetAlarm(now + env.read_latencies.For(turn, fanout.replicas(), fanout.quorum().need()).p95(), op);
 }
@@ -102,6 +109,7 @@ void PreRead::OnReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
 void PreRead::OnAlarm(const Turn& turn) {
   if (gather_.fanout().EndExtensionIfDue(turn.now.steady)) return;
   timed_out_ = skip_at_ && turn.now.steady >= *skip_at_;
+  hedged_ = true;
   if (!timed_out_) gather_.AskNext(turn, op_);  // a hedged request
 }
 
@@ -109,6 +117,9 @@ bool PreRead::done() const {
   const Fanout& fanout = gather_.fanout();
   if (timed_out_ || fanout.verdict() == Verdict::kLost) return true;
   if (request_.restores && fanout.waiting()) return false;
+  // The outstanding answer may show that the previous attempt is complete.
+  const Gather::Recall recall = gather_.recall();
+  if (recall.witnesses > 0 && !recall.is_complete() && fanout.waiting() && !hedged_) return false;
   return fanout.verdict() == Verdict::kMet;
 }
 
@@ -156,7 +167,8 @@ absl::StatusOr<PreReadResult> PreRead::Result() const {
   absl::StatusOr<CutRecord> merged = gather_.Merged(request_.keyspace->conflict);
   if (!merged.ok()) return merged.status();
   if (merged->record == nullptr) merged->record = EmptyRecord();
-  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_, gather_.without_values()};
+  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_, gather_.without_values(),
+                       gather_.fanout().HasMajorityOfPrimaries()};
 }
 
 }  // namespace gyre

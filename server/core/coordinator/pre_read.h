@@ -8,7 +8,7 @@
 
 #include "server/core/coordinator/gather.h"
 #include "server/core/coordinator/op_env.h"
-#include "server/core/coordinator/write_request.h"
+#include "server/core/coordinator/write_route.h"
 
 namespace gyre {
 
@@ -16,7 +16,7 @@ enum class PreReadReason : uint8_t {
   // For these reasons, the write fails if the read does.
   kRestore,               // A value from a backup must not replace a live one.
   kRetry,                 // An earlier attempt may have reached other replicas.
-  kDeleteWithoutContext,  // It deletes the versions that a quorum has.
+  kDeleteWithoutContext,  // It is not ordered, or fallbacks may have acknowledged the put that it deletes.
   kKeepsExpiry,           // The put inherits the expiry of the current value.
   kCopyIncomplete,        // This node is still fetching the key's range.
   kFutureContext,         // The context is valid only if another replica has seen its writes.
@@ -24,14 +24,14 @@ enum class PreReadReason : uint8_t {
   kFullPartition,         // The put is allowed only if another replica has the key.
 
   // For these, the read is best effort, so that a write with W = 1 still works without any peer.
-  kRecentRestart,  // The local copy may lack the last write, which would survive as a sibling.
-  kClockSkew,      // Under last-write-wins, the local copy may lack a write with a future timestamp.
+  kRecentRestart,  // The put is not ordered, so a write that the local copy lacks would survive as a sibling.
+  kClockSkew,      // The local copy may lack a write with a future timestamp, and no majority would object.
 };
 
-// Why the write must read first, if it must. `local` is the coordinator's copy, and `replicas` are those of
-// the write. REQUIRES: it is not a restore; those always read.
+// Why the write must read first, if it must. `local` is the coordinator's copy.
+// REQUIRES: it is not a restore; those always read.
 std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, const WriteRequest& request,
-                                        const Record& local, const ReplicaSet& replicas,
+                                        const Record& local, const WriteRoute& route,
                                         bool coordinates_as_fallback);
 
 struct PreReadResult {
@@ -39,6 +39,7 @@ struct PreReadResult {
   Gather::Recall recall = {};   // For a retry: what the replicas remember of earlier attempts.
   uint64_t mint_floor = 0;      // For a restore: Watermarks::timestamp_floor from before the read.
   bool without_values = false;  // The write must remove all versions of `merged`, which may lack values.
+  bool has_majority = false;    // A majority of the primary replicas has answered.
 };
 
 // A part of WriteOp. It reads a majority of the quorum group. Before a delete, it consults the other replicas
@@ -81,6 +82,7 @@ class PreRead {
   Gather gather_;
   std::optional<Micros> skip_at_;  // The timeout of a best-effort read.
   bool timed_out_ = false;
+  bool hedged_ = false;
 };
 
 }  // namespace gyre

@@ -83,6 +83,7 @@ ReadOp::ReadOp(OpId id, OpEnv& env, const Origin& origin, const Turn& turn, GetC
     : CallOp(id, env, origin),
       view_(turn.view()),
       keyspace_(setup.keyspace),
+      token_(setup.token),
       call_(std::move(call)),
       client_has_seen_(std::move(setup.client_has_seen)),
       started_(turn.now.steady),
@@ -94,10 +95,7 @@ ReadOp::ReadOp(OpId id, OpEnv& env, const Origin& origin, const Turn& turn, GetC
 void ReadOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
   if (stage_ == Stage::kAwaitingRestart) return;
   if (stage_ == Stage::kReading) {
-    if (reply.code == kWrongLayout) {
-      stage_ = Stage::kAwaitingRestart;
-      return SetAlarm(turn.now.steady + kLayoutRetryDelay);
-    }
+    if (reply.code == kWrongLayout) return RestartLater(turn);
     send_queue_was_full_ |= reply.code == absl::StatusCode::kResourceExhausted;
     latency_.Add(turn.now.steady - started_);
     if (!held_.Take(reply.record ? reply.record->size() : 0, env().limits.answer_bytes))
@@ -110,6 +108,7 @@ void ReadOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& repl
 
 void ReadOp::CheckQuorum(const Turn& turn) {
   const Fanout& fanout = gather_.fanout();
+  if (stage_ == Stage::kWritingBack) return;
   if (stage_ == Stage::kLingering) {
     if (!fanout.waiting()) StopLingering(turn);
     return;
@@ -125,21 +124,31 @@ void ReadOp::CheckQuorum(const Turn& turn) {
   // The replicas usually agree, and then the record is decoded only once, for the reply.
   const CutRecord* const common = gather_.CommonAnswer();
   const absl::StatusOr<CutRecord> merged = common ? *common : gather_.Merged(keyspace_.conflict);
-  if (!TryReply(turn, merged)) return;
+  if (!TryReply(turn, merged, /*answers_agree=*/common != nullptr)) return;
   if (!fanout.waiting() || env().draining) return RepairAndEnd(turn, merged);
+  Linger(turn);
+}
+
+void ReadOp::Linger(const Turn& turn) {
   stage_ = Stage::kLingering;
   held_.Clear();  // Lingering operations have a limit of their own.
   env().ops.Linger(turn, id(), gather_.bytes());
 }
 
-// Returns false if the answers are older than what the client has seen, and another replica may still answer.
-bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged) {
+// Returns false if the reply must wait for a write-back, or for an answer that is as new as what the client
+// has seen.
+bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged, bool answers_agree) {
   absl::StatusOr<Record> record = DecodeMerged(merged);
   if (!record.ok()) {
     ReplyError(turn, record.status());
   } else if (HasSeen(record->seen, gather_.highest_cut(), client_has_seen_)) {
-    Reply(turn, {.result = GetResult{TakeValues(*record, env().clock.Ms(turn.now), /*keys_only=*/false),
-                                     EncodeContext(ContextOf(*record), keyspace_.id, call_.key)}});
+    GetResult result = {TakeValues(*record, env().clock.Ms(turn.now), /*keys_only=*/false),
+                        EncodeContext(ContextOf(*record), keyspace_.id, call_.key)};
+    if ((!answers_agree || turn.layouts.moving()) && StartWriteBack(turn, *merged)) {
+      result_ = std::move(result);
+    } else {
+      Reply(turn, {.result = std::move(result)});
+    }
   } else {
     if (!gather_.fanout().waiting()) gather_.AskNext(turn, id());
     if (!gather_.fanout().waiting()) ReplyError(turn, NotSeenYet());  // No replica is left to ask.
@@ -147,11 +156,45 @@ bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged)
   return has_replied();
 }
 
+// Returns false if none is needed.
+bool ReadOp::StartWriteBack(const Turn& turn, const CutRecord& merged) {
+  constexpr Micros kUsualSync = Millis(10);
+  const Fanout& fanout = gather_.fanout();
+  if (!turn.layouts.orders_writes || fanout.quorum().need() < Majority(fanout.replicas().size()))
+    return false;
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(keyspace_.id);
+  const std::string_view region = origin().region(turn);
+  if (keyspace == nullptr || !KnowsGroup(turn, *keyspace, region)) return false;
+  write_back_ = WriteBack::IfNeeded(turn, *keyspace, token_, region, gather_, merged);
+  if (write_back_ == nullptr) return false;
+  stage_ = Stage::kWritingBack;
+  write_back_->Start(turn, id());
+  hedge_at_ = turn.now.steady + latency_.p95() + kUsualSync;
+  SetAlarm(hedge_at_);
+  return true;
+}
+
+void ReadOp::OnStoreReply(const Turn& turn, NodeId from, uint64_t /*fence*/, const peer::StoreReply& reply) {
+  if (stage_ != Stage::kWritingBack) return;
+  if (reply.code == kWrongLayout) return RestartLater(turn);
+  write_back_->OnReply(turn, id(), from, reply.code == absl::StatusCode::kOk);
+  CheckWriteBack(turn);
+}
+
+void ReadOp::CheckWriteBack(const Turn& turn) {
+  const Quorum& quorum = write_back_->quorum();
+  if (quorum.verdict() == Verdict::kPending) return;
+  if (quorum.verdict() == Verdict::kLost) return Fail(turn, WriteBackFailed(quorum));
+  Reply(turn, {.result = std::move(result_)});
+  gather_.fanout().waiting() && !env().draining ? Linger(turn) : StopLingering(turn);
+}
+
 // Read repair. Nothing waits for its acknowledgements, and a repair that is lost is left to anti-entropy.
 void ReadOp::RepairAndEnd(const Turn& turn, const absl::StatusOr<CutRecord>& merged) {
   assert(gather_.fanout().verdict() == Verdict::kMet);
   if (merged.ok() && merged->record != nullptr) {
     for (const NodeId node : gather_.Stale(merged->record)) {
+      if (write_back_ && write_back_->WasSent(node, merged->record)) continue;
       turn.Send(
           node, /*op=*/0,
           peer::StoreRow{
@@ -170,9 +213,11 @@ void ReadOp::OnAlarm(const Turn& turn) {
   if (turn.now.steady < deadline_) {
     if (stage_ == Stage::kAwaitingRestart) return Restart(turn);
     if (stage_ == Stage::kReading) gather_.AskNext(turn, id());  // the hedged request
+    if (stage_ == Stage::kWritingBack && turn.now.steady >= hedge_at_) write_back_->Hedge(turn, id());
     return SetAlarm(deadline_);
   }
   if (stage_ == Stage::kLingering) return StopLingering(turn);
+  if (stage_ == Stage::kWritingBack) return Fail(turn, WriteBackFailed(write_back_->quorum()));
   const Quorum& quorum = gather_.fanout().quorum();
   Fail(turn, quorum.verdict() == Verdict::kMet ? NotSeenYet() : ReadTimedOut(quorum));
 }
@@ -180,7 +225,14 @@ void ReadOp::OnAlarm(const Turn& turn) {
 void ReadOp::OnPeerLost(const Turn& turn, NodeId node) {
   if (stage_ == Stage::kAwaitingRestart) return;
   gather_.Lost(turn, id(), node);
+  if (stage_ == Stage::kWritingBack)
+    return OnStoreReply(turn, node, /*fence=*/0, {absl::StatusCode::kUnavailable});
   CheckQuorum(turn);
+}
+
+// In the other stages, the replicas refuse a read whose layout is outdated.
+void ReadOp::OnLayoutsChanged(const Turn& turn) {
+  if (stage_ == Stage::kWritingBack) Restart(turn);
 }
 
 absl::Status ReadOp::QuorumError(const Turn& turn) const {
@@ -193,6 +245,11 @@ absl::Status ReadOp::QuorumError(const Turn& turn) const {
 void ReadOp::Restart(const Turn& turn) {
   EndWithoutReply();
   Begin(turn, env(), origin(), std::move(call_), deadline_);
+}
+
+void ReadOp::RestartLater(const Turn& turn) {
+  stage_ = Stage::kAwaitingRestart;
+  SetAlarm(turn.now.steady + kLayoutRetryDelay);
 }
 
 void ReadOp::Describe(SlowCall& slow) const {

@@ -19,6 +19,11 @@ inline const Version* FindWrite(const Record& record, const WriteId& id) {
   return nullptr;
 }
 
+// Whether the record says that the put `id` was replaced, so that no attempt of it may add a value.
+inline bool IsSuperseded(const Record& record, const WriteId& id) {
+  return std::ranges::count(record.superseded, id, &SupersededWrite::write_id) > 0;
+}
+
 // The latest expiry among the siblings, so that none expires early; 0 means never. Returns nullopt if the key
 // has no value at `now_ms`.
 inline std::optional<uint64_t> LatestExpiry(const Record& record, uint64_t now_ms) {

@@ -6,6 +6,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/core/coordinator/fanout.h"
 #include "storage/format/record_codec.h"
 
 namespace gyre {
@@ -18,20 +19,39 @@ bool IsAboutToConnect(const Turn& turn, NodeId node) { return turn.layouts.Joins
 
 }  // namespace
 
-void Replicator::Start(const Turn& turn, RecordBytes record, uint64_t cut) {
+void Replicator::Start(const Turn& turn, RecordBytes record, uint64_t cut, peer::OrderCheck check,
+                       const peer::Attempt& attempt) {
   assert(record_ == nullptr);
   record_ = std::move(record);
   cut_ = cut;
+  check_ = check;
+  attempt_ = attempt;
+  if (!attempt.write_id.empty())
+    attempt_.witnesses = check == peer::OrderCheck::kNone ? 1 : CountWitnesses(turn);
   quorum_ = Quorum(route_.replicas.size(), route_.need, route_.need_previous);
   for (int slot = 0; slot < route_.replicas.size(); ++slot) {
     if (route_.replicas[slot] != turn.self) SendTo(turn, slot);
   }
 }
 
+// A node that is shutting down no longer counts as up, but still serves the calls that began before.
+bool Replicator::CanReach(const Turn& turn, NodeId node) const {
+  return turn.Up(node) || env_.restarts.WaitsFor(node, op_);
+}
+
+// Each node that may object must remember the attempt, or it may yet get a second round.
+uint8_t Replicator::CountWitnesses(const Turn& turn) const {
+  uint8_t witnesses = 0;
+  for (int slot = 0; slot < route_.replicas.size(); ++slot) {
+    const NodeId node = route_.replicas[slot];
+    if (node != turn.self && route_.replicas.Counts(slot) && CanReach(turn, node)) ++witnesses;
+  }
+  return witnesses;
+}
+
 void Replicator::SendTo(const Turn& turn, int slot) {
   const NodeId node = route_.replicas[slot];
-  // A node that is shutting down no longer counts as up, but still serves the calls that began before.
-  if (!turn.Up(node) && !env_.restarts.WaitsFor(node, op_)) {
+  if (!CanReach(turn, node)) {
     has_skipped_node_ = true;
     quorum_.No(slot);
     return;
@@ -43,10 +63,14 @@ void Replicator::SendTo(const Turn& turn, int slot) {
   }
   if (turn.IsFar(node) && !AdmitToRemoteLink(turn, slot)) return;
   // `hint_for` is set for a fallback, which then stores the record as a hint for that primary replica.
-  turn.Send(
-      node, op_,
-      peer::StoreRow{
-          .row_key = row_key_, .record = record_, .cut = cut_, .hint_for = route_.replicas.hint_for(slot)});
+  const bool counts = route_.replicas.Counts(slot);
+  turn.Send(node, op_,
+            peer::StoreRow{.row_key = row_key_,
+                           .record = record_,
+                           .cut = cut_,
+                           .hint_for = route_.replicas.hint_for(slot),
+                           .check = counts ? check_ : peer::OrderCheck::kNone,
+                           .attempt = counts ? attempt_ : peer::Attempt{}});
 }
 
 void Replicator::SendToFallbacks(const Turn& turn, const ReplicaSet& holders) {
@@ -79,7 +103,9 @@ bool Replicator::FallbackHasHintFor(NodeId replica) const {
   });
 }
 
-void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code) {
+void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply,
+                         Micros deadline) {
+  const absl::StatusCode code = reply.code;
   if (UncountedFallback* const fallback = FindUncounted(from)) {
     if (fallback->stored) return;
     fallback->stored = code == absl::StatusCode::kOk;
@@ -87,8 +113,13 @@ void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::St
     return;
   }
   const int slot = route_.replicas.SlotOf(from);
-  if (slot < 0) return;
-  if (code == absl::StatusCode::kOk) {
+  if (slot < 0 || (held_ & SlotBit(slot)) != 0) return;
+  if (code == absl::StatusCode::kOk && reply.refilling) {
+    if (std::exchange(held_, held_ | SlotBit(slot)) == 0) {
+      held_until_ = Fanout::EndOfExtension(turn.now.steady, deadline);
+      env_.ops.SetAlarm(held_until_, op_);
+    }
+  } else if (code == absl::StatusCode::kOk) {
     quorum_.Yes(slot);
   } else if (code != kWrongLayout || quorum_.verdict() != Verdict::kPending) {
     if (code == absl::StatusCode::kResourceExhausted) exhausted_ = from;
@@ -98,6 +129,18 @@ void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::St
   } else {
     SendTo(turn, slot);  // The layout arrived before this refusal, so Reroute has skipped the replica.
   }
+  if (held_ != 0 && !AwaitsCompleteReplica()) CountHeldAcks();
+}
+
+bool Replicator::AwaitsCompleteReplica() const {
+  for (int slot = 0; quorum_.verdict() == Verdict::kPending && slot < route_.replicas.size(); ++slot) {
+    if (route_.replicas.Counts(slot) && !quorum_.Answered(slot) && (held_ & SlotBit(slot)) == 0) return true;
+  }
+  return false;
+}
+
+void Replicator::CountHeldAcks() {
+  for (; held_ != 0; held_ &= held_ - 1) quorum_.Yes(std::countr_zero(held_));
 }
 
 int Replicator::fallback_acks() const {
@@ -144,7 +187,8 @@ void Replicator::Defer(const Turn& turn, int slot, Micros delay) {
   resend_ |= SlotBit(slot);
 }
 
-void Replicator::SendDeferred(const Turn& turn) {
+void Replicator::OnAlarm(const Turn& turn) {
+  if (turn.now.steady >= held_until_) CountHeldAcks();
   for (int slot = 0; slot < route_.replicas.size(); ++slot) {
     if ((deferred_ & SlotBit(slot)) == 0 || IsAboutToConnect(turn, route_.replicas[slot])) continue;
     SendTo(turn, slot);
@@ -160,6 +204,10 @@ void Replicator::DropDeferred() {
 
 void Replicator::Reroute(const Turn& turn, const WriteRoute& route) {
   assert((deferred_ & ~resend_) == 0);
+  CountHeldAcks();
+  was_rerouted_ = true;
+  // The new replicas are not among the witnesses that the others were told of.
+  if (check_ != peer::OrderCheck::kNone) attempt_.witnesses = 0;
   const ReplicaSet old_replicas = std::exchange(route_, route).replicas;
   const Quorum old_quorum =
       std::exchange(quorum_, Quorum(route.replicas.size(), route.need, route.need_previous));

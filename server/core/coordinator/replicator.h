@@ -23,14 +23,18 @@ class Replicator {
       : env_(env), op_(op), row_key_(row_key), route_(route) {}
 
   // Sends the record to all other nodes of the route. `cut` is the stable cut under which the record was
-  // made.
-  void Start(const Turn& turn, RecordBytes record, uint64_t cut);
+  // made. The nodes that count towards W are asked for `check`, and remember `attempt` unless its id is
+  // empty.
+  void Start(const Turn& turn, RecordBytes record, uint64_t cut, peer::OrderCheck check,
+             const peer::Attempt& attempt);
   // For a strict write, after Start: sends the record to the fallbacks in `holders`, as hints. Their replies
   // never count towards W.
   void SendToFallbacks(const Turn& turn, const ReplicaSet& holders);
-  void OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code);
+  // A refilling replica cannot object. So its acknowledgement counts only once the other replicas have
+  // answered, or after a quarter of the time to `deadline`, and a second at most.
+  void OnReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply, Micros deadline);
   // To be called at each alarm while the verdict is pending.
-  void SendDeferred(const Turn& turn);
+  void OnAlarm(const Turn& turn);
   // Continues with the route of a new layout. Replies of nodes that keep their role still count.
   void Reroute(const Turn& turn, const WriteRoute& route);
   // Once the verdict is in, copies that are still deferred are not sent, and count as failed.
@@ -41,13 +45,14 @@ class Replicator {
   void StoreHints(const Turn& turn, bool coordinates_as_fallback) const;
 
   const WriteRoute& route() const { return route_; }
-  // REQUIRES for these five: Start was called.
+  // REQUIRES for the rest: Start was called.
   const Quorum& quorum() const { return quorum_; }
   // Whether a node of the route was down when its copy was to be sent.
   bool has_skipped_node() const { return has_skipped_node_; }
   // Includes the nodes of SendToFallbacks.
   bool all_answered() const { return quorum_.all_answered() && fallbacks_awaited_ == 0; }
-  size_t record_bytes() const { return record_->size(); }
+  const std::string& record() const { return *record_; }
+  bool was_rerouted() const { return was_rerouted_; }
   int fallback_acks() const;
   // A node that has answered RESOURCE_EXHAUSTED, if any.
   NodeId exhausted() const { return exhausted_; }
@@ -61,7 +66,11 @@ class Replicator {
 
   UncountedFallback* FindUncounted(NodeId node);
   bool FallbackHasHintFor(NodeId replica) const;
+  bool CanReach(const Turn& turn, NodeId node) const;
+  uint8_t CountWitnesses(const Turn& turn) const;
   void SendTo(const Turn& turn, int slot);
+  bool AwaitsCompleteReplica() const;
+  void CountHeldAcks();
   bool AdmitToRemoteLink(const Turn& turn, int slot);
   void Defer(const Turn& turn, int slot, Micros delay);
 
@@ -72,7 +81,12 @@ class Replicator {
   RecordBytes record_;
   // A copy that is sent late keeps this cut. A newer one might cover a delete that the record has not seen.
   uint64_t cut_ = 0;
+  peer::Attempt attempt_;
+  peer::OrderCheck check_ = peer::OrderCheck::kNone;
+  bool was_rerouted_ = false;
   Quorum quorum_;
+  Quorum::Slots held_ = 0;  // These refilling replicas have acknowledged, and count from `held_until_` on.
+  Micros held_until_;
   NodeId exhausted_;
   Quorum::Slots deferred_ = 0;  // These get the record at the next alarm.
   Quorum::Slots resend_ = 0;    // These lack the record, and get it if the layout changes.

@@ -3,9 +3,9 @@
 // A node that is to stop says so first. Each peer then begins nothing more with it, and *releases* it when
 // the calls that it began before have ended. docs/design/restarts.md has the whole sequence.
 //
-// A restart also gives keys another coordinator, whose row may lack the last write. A put without a context
-// would leave that write as a sibling. So for some seconds such puts read a quorum first. The same applies
-// when a disk fills up or recovers.
+// A restart also gives keys another coordinator, whose row may lack the last write. Until all members order
+// writes (Layouts::orders_writes), a put without a context would leave that write as a sibling. So for some
+// seconds such puts read a quorum first. The same applies when a disk fills up or recovers.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>

@@ -9,11 +9,11 @@
 #include "server/core/coordinator/call_checks.h"
 #include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/forward_op.h"
-#include "server/core/coordinator/put_retry.h"
 #include "server/core/coordinator/record_checks.h"
 #include "server/core/coordinator/record_values.h"
 #include "server/core/coordinator/register_op.h"
 #include "server/core/coordinator/sloppy_quorum.h"
+#include "server/core/coordinator/write_retry.h"
 #include "server/core/replica/restored.h"
 #include "storage/format/context_codec.h"
 
@@ -85,12 +85,23 @@ void WriteOp::Run(const Turn& turn) {
   // An ordinary put takes none of these branches.
   if (MustWaitAtGate(base)) return;
   if (request_.restores) return Restore(turn, base);
-  if (const PutCall* const put = request_.put()) {
-    const Version* const earlier = FindWrite(base.record, put->write_id);
-    if (earlier != nullptr) return ReplicateEarlierAttempt(turn, base, *earlier);
+  // A plain dot would replace all values, although this put may add none.
+  if (request_.is_plain && IsSuperseded(base.record, request_.write_id()))
+    return ReplicateEarlierAttempt(turn, base);
+  if (second_round_) return AddVersion(turn, base, second_round_->above);
+  if (!request_.is_delete() && FindWrite(base.record, request_.write_id()) != nullptr) {
+    // That attempt may have lost against an earlier write, which only a majority can rule out.
+    const bool may_have_lost =
+        request_.is_ordered && replicator_.route().needs_majority() && (request_.is_plain || !has_pre_read());
+    if (!may_have_lost) return ReplicateEarlierAttempt(turn, base);
+    if (!request_.is_retry()) {
+      request_.MarkAsRetry();
+      return Restart(turn);
+    }
   }
   if (!has_pre_read()) {
-    const auto reason = WhyPreRead(turn, env(), request_, base.record, replicas(), coordinates_as_fallback());
+    const auto reason =
+        WhyPreRead(turn, env(), request_, base.record, replicator_.route(), coordinates_as_fallback());
     if (reason) return StartPreRead(turn, *reason);
   }
   if (HasFutureContext(turn, env().limits, request_, base.record))
@@ -100,57 +111,76 @@ void WriteOp::Run(const Turn& turn) {
   AddVersion(turn, base);
 }
 
-void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t retry_floor) {
+void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t above) {
   // If the pre-read or the client knows a write of this node that the row has lost, the node continues under
   // a new incarnation. Otherwise the new dot would supersede that write unseen.
   Replica& replica = env().replica;
   replica.NoticeOwnDots(base.row->latest, found_.merged.record);
   if (request_.context) replica.NoticeOwnDots(base.row->latest, *request_.context);
-  if (request_.is_retry() && !request_.put()->context)
+  if (request_.is_retry() && !request_.is_ordered && !request_.context)
     request_.context =
         ContextOfRetry(*request_.put(), base.record, env().clock.Ms(turn.now), env().limits.drift_ms);
 
   // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
-  // earlier attempt may have.
+  // earlier attempt or an objecting replica may have.
   const CausalContext* const context = request_.context_or_null();
-  const uint64_t floor = std::max({base.record.seen.Max(), context ? context->Max() : 0,
-                                   replica.watermarks().timestamp_floor(), retry_floor});
+  const uint64_t floor = std::max(
+      {base.record.seen.Max(), context ? context->Max() : 0, replica.watermarks().timestamp_floor(), above});
   if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, floor); !status.ok())
     return Refuse(turn, status);
   if (!replica.cuts().known) return AwaitClock();  // A new member has yet to learn the stable cut.
-  const std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, floor, env().limits.drift_ms);
+  std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, floor, env().limits.drift_ms);
   replica.PersistClock(turn, dot ? 0 : floor);
   if (!dot) return AwaitClock();  // Timestamps are reserved on disk first, so that no crash can repeat one.
   if (!request_.AllowsTimestamp(dot->counter)) return RefuseLateAttempt(turn, *dot);
+  if (request_.is_plain && request_.keyspace->conflict == ConflictRule::kSiblings)
+    dot->actor = PlainActorOf(dot->actor);
+  objections_ = Objections(CheckNeeded(), *dot);
 
   const size_t siblings_before = base.record.versions.size();
   Apply(turn, *dot, base.record);
   ReplicateChanged(turn, base, siblings_before, ContextAfterWrite(base.record, *dot, context));
 }
 
+peer::OrderCheck WriteOp::CheckNeeded() const {
+  using enum peer::OrderCheck;
+  const bool has_met_majority = second_round_ || found_.has_majority;
+  if (has_met_majority || !replicator_.route().needs_majority()) return kNone;
+  if (request_.is_plain) return kAboveAll;
+  // Also if this node does not order writes: others may have begun to, or may have done so before a
+  // downgrade.
+  return !request_.is_delete() && request_.keyspace->conflict == ConflictRule::kSiblings ? kAboveFloor
+                                                                                         : kNone;
+}
+
 void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
   const ConflictRule rule = request_.keyspace->conflict;
   if (const auto* const del = std::get_if<DeleteCall>(&request_.call)) {
-    result_.is_delete = true;
-    // A delete with the client's context need not have read a quorum, so it cannot tell.
-    result_.was_absent = !del->context && VisibleVersions(record, env().clock.Ms(turn.now)).empty();
-    assert(request_.context);
-    return ApplyDelete(record, dot, *request_.context, rule);
+    // A delete with a context need not meet a quorum's rows. A retry may find its own tombstone.
+    if (!del->context && !second_round_ && (!request_.is_retry() || record.empty()))
+      objections_.KeepVersionsOf(record);
+    return ApplyDelete(record, dot, request_.context.value_or(CausalContext{}), rule);
   }
   PutCall& put = *request_.put();
   uint64_t expires_ms = request_.expires_ms;
   if (put.keep_expiry) expires_ms = LatestExpiry(record, env().clock.Ms(turn.now)).value_or(expires_ms);
   // Every version needs an id, by which the context of its writer's next put can name it.
   const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter} : put.write_id;
+  // The mark makes both versions of a put go together. Plain versions need none, because the floor removes
+  // them.
+  const bool retried = (put.retry || (second_round_ && request_.context)) && !request_.is_plain;
   ApplyPut(record,
            {.dot = dot,
             .write_id = write_id,
-            .retried = put.retry,
+            .retried = retried,
             .expires_ms = expires_ms,
             .value = std::move(put.value)},
            request_.context_or_null(), rule);
-  const bool already_superseded = put.retry && FindWrite(record, write_id) == nullptr;
-  if (!already_superseded) result_.expires_ms = expires_ms;
+  if (FindWrite(record, write_id) != nullptr) {
+    result_.expires_ms = expires_ms;
+  } else {
+    objections_ = {};  // The record lists the put as superseded, so its order does not matter.
+  }
 }
 
 // Encodes `base.record`, and replicates it unless it has grown beyond a limit.
@@ -172,6 +202,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
     if (absl::Status status = local_.CheckHintIsRecent(record); !status.ok()) return Refuse(turn, status);
   }
   stage_ = Stage::kReplicating;  // From here on, the write may take effect.
+  result_.is_delete = request_.is_delete();
   result_.context = EncodeContext(reply_context, request_.keyspace->id, request_.key());
   // A lingering write is charged for its record only, so it releases the other copies of values.
   found_.merged.record.reset();
@@ -180,7 +211,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   local_.Store(turn, id(), base, record);
   if (replaced_bytes_ != 0) env().replace_gate.KeepUntilDurable(replaced_bytes_);
   reservation_.Clear();
-  replicator_.Start(turn, std::move(record), local_.cut());
+  replicator_.Start(turn, std::move(record), local_.cut(), objections_.check(), attempt());
   if (replicator_.has_skipped_node() && request_.is_strict() && !request_.restores) {
     replicator_.SendToFallbacks(
         turn, HoldersWithFallbacks(turn, *request_.keyspace, request_.token, origin().region(turn)));
@@ -190,7 +221,9 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
 
 void WriteOp::OnStoreReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply) {
   if (!was_sent()) return;
-  replicator_.OnReply(turn, from, fence, reply.code);
+  if (reply.unseen != nullptr && !objections_.OnRow(*reply.unseen, request_.keyspace->conflict))
+    return OnStoreReply(turn, from, fence, {absl::StatusCode::kDataLoss});
+  replicator_.OnReply(turn, from, fence, reply, deadline_);
   if (stage_ == Stage::kReplicating) return CheckQuorum(turn);
   if (replicator_.all_answered()) StoreHintsAndEnd(turn);
 }
@@ -199,17 +232,25 @@ void WriteOp::CheckQuorum(const Turn& turn) {
   assert(stage_ == Stage::kReplicating);
   const Quorum& quorum = replicator_.quorum();
   if (quorum.verdict() == Verdict::kPending) return;
-  if (quorum.verdict() == Verdict::kMet) {
+  result_.was_absent = second_round_
+                           ? second_round_->was_absent
+                           : result_.is_delete && objections_.FoundNoValue(env().clock.Ms(turn.now));
+  if (quorum.verdict() == Verdict::kLost) {
+    ReplyError(turn, WriteLost(quorum, replicator_.exhausted()));
+  } else if (objections_.any()) {
+    StartSecondRound(turn);
+  } else {
+    peer::Attempt complete = attempt();
+    complete.witnesses = 1;
+    env().replica.RememberAttempt(turn, complete);
     result_.acks = quorum.acks();
     result_.fallbacks = replicator_.fallback_acks();
     Reply(turn, {.result = std::move(result_)});
-  } else {
-    ReplyError(turn, WriteLost(quorum, replicator_.exhausted()));
   }
   replicator_.DropDeferred();
   if (replicator_.all_answered() || env().draining) return StoreHintsAndEnd(turn);
   stage_ = Stage::kLingering;
-  env().ops.Linger(turn, id(), replicator_.record_bytes());
+  env().ops.Linger(turn, id(), replicator_.record().size());
 }
 
 void WriteOp::StoreHintsAndEnd(const Turn& turn) {
@@ -266,7 +307,7 @@ void WriteOp::CheckPreRead(const Turn& turn) {
   absl::StatusOr<PreReadResult> result = pre_read_->Result();
   if (!result.ok()) return Refuse(turn, result.status());
   found_ = *std::move(result);
-  if (request_.is_delete() && !request_.context) {
+  if (request_.is_delete() && !request_.context && !request_.is_retry()) {
     absl::StatusOr<Record> read = DecodeRecord(*found_.merged.record);
     if (!read.ok()) return Refuse(turn, read.status());
     request_.context = CausalContext{.seen = std::move(read->seen)};
@@ -276,25 +317,53 @@ void WriteOp::CheckPreRead(const Turn& turn) {
   Run(turn);
 }
 
-// The record already holds this put. It gets no second version, but must still reach W replicas.
-void WriteOp::ReplicateEarlierAttempt(const Turn& turn, WriteBase& base, const Version& earlier) {
-  const CausalContext reply_context = ContextAfterWrite(base.record, earlier.dot, request_.context_or_null());
-  result_.expires_ms = earlier.expires_ms;
+// The new operation has another id, so that late acknowledgements of this round do not count for it.
+void WriteOp::StartSecondRound(const Turn& turn) {
+  // The first replicas may all have accepted the attempt. A retry would then rely on its timestamp being
+  // final.
+  if (replicator_.was_rerouted())
+    return ReplyError(turn,
+                      OutcomeUnknown("the key's replicas changed while it was being written elsewhere"));
+  WriteRequest again = request_;
+  if (PutCall* const put = again.put()) {
+    absl::StatusOr<Record> sent = DecodeRecord(replicator_.record());
+    if (!sent.ok()) return ReplyError(turn, OutcomeUnknown(std::string(sent.status().message())));
+    put->value = std::move(sent->versions.back().value);  // It has the highest dot.
+    put->write_id = sent->versions.back().write_id;
+  }
+  HandOver();
+  const NodeId hint_for = replicas().hint_for(replicas().SlotOf(turn.self));
+  WriteOp& op = env().ops.Add<WriteOp>(env().ops.NewId(), deadline_, env(), origin(), std::move(again),
+                                       replicator_.route(), hint_for, deadline_);
+  op.second_round_ = {objections_.above(), result_.was_absent};
+  op.Run(turn);
+}
+
+// An earlier attempt has been applied. The write gets no new version, but must still reach W replicas.
+void WriteOp::ReplicateEarlierAttempt(const Turn& turn, WriteBase& base) {
+  Record& record = base.record;
+  const Version* const earlier = FindWrite(record, request_.write_id());
+  if (earlier == nullptr) {  // Its client has not seen the values that were written since.
+    return Replicate(turn, base, base.bytes,
+                     record.tombstone() ? ContextOf(record) : request_.context.value_or(CausalContext{}));
+  }
+  const CausalContext reply_context = ContextAfterWrite(record, earlier->dot, request_.context_or_null());
+  result_.expires_ms = earlier->expires_ms;
   // The mark tells replicas that other attempts of this put may still turn up.
-  const bool marked = request_.is_retry() && MarkRetried(base.record, request_.put()->write_id);
-  Replicate(turn, base, marked ? std::make_shared<const std::string>(EncodeRecord(base.record)) : base.bytes,
+  const bool marked = request_.is_retry() && !request_.is_plain && MarkRetried(record, request_.write_id());
+  Replicate(turn, base, marked ? std::make_shared<const std::string>(EncodeRecord(record)) : base.bytes,
             reply_context);
 }
 
 void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
-  const absl::StatusOr<RetryAction> action = DecideRetry(
-      *request_.put(), request_.keyspace->conflict, found_.recall, env().clock.Ms(turn.now), base.record);
+  const absl::StatusOr<RetryAction> action =
+      DecideRetry(request_, found_.recall, env().clock.Ms(turn.now), base.record);
   if (!action.ok()) return Refuse(turn, action.status());
-  if (*action == RetryAction::kKeepRecord) return Replicate(turn, base, base.bytes, ContextOf(base.record));
+  if (*action == RetryAction::kKeepRecord) return ReplicateEarlierAttempt(turn, base);
   const std::optional<uint64_t> floor =
-      FloorOfRetry(*request_.put(), base.record, turn.time_ms, env().limits.drift_ms);
-  // Where siblings are kept, the record remembers the write id, which also stops the earlier attempt.
-  if (!floor && request_.keyspace->conflict == ConflictRule::kLastWriteWins)
+      FloorOfRetry(request_, base.record, turn.time_ms, env().limits.drift_ms);
+  // Any other put leaves its write id in the record, which also stops the earlier attempt.
+  if (!floor && (request_.is_plain || request_.keyspace->conflict == ConflictRule::kLastWriteWins))
     return Refuse(turn, FloorTooHigh(w()));
   AddVersion(turn, base, floor.value_or(0));
 }
@@ -337,7 +406,7 @@ void WriteOp::OnAlarm(const Turn& turn) {
       if (turn.now.steady >= restart_at_) Restart(turn);  // An earlier alarm is that of the pre-read.
       return;
     case Stage::kReplicating:
-      replicator_.SendDeferred(turn);
+      replicator_.OnAlarm(turn);
       return CheckQuorum(turn);
     case Stage::kPreparing:
     case Stage::kLingering:
@@ -396,13 +465,14 @@ void WriteOp::Reroute(const Turn& turn) {
 
 void WriteOp::Refuse(const Turn& turn, const absl::Status& status) {
   assert(!was_sent());
-  Fail(turn, status);
+  Fail(turn, second_round_ ? SecondRoundFailed(status.code()) : status);
 }
 
 // The client may have retried this write elsewhere, and written the key again. If it is still waiting, it
 // learns which limit its next attempt needs.
 void WriteOp::RefuseLateAttempt(const Turn& turn, const Dot& dot) {
   assert(!was_sent());
+  if (second_round_) return Refuse(turn, AttemptTooLate(w()));
   Reply(turn,
         {.status = AttemptTooLate(w()), .refusal = KeyRefusal{.stamp_ms = MillisOfCounter(dot.counter)}});
   End();
@@ -411,6 +481,7 @@ void WriteOp::RefuseLateAttempt(const Turn& turn, const Dot& dot) {
 // The new operation has another id, so late events for this one are ignored.
 void WriteOp::Restart(const Turn& turn) {
   assert(!was_sent());
+  if (second_round_) return Refuse(turn, absl::AbortedError("the replicas have changed"));
   EndWithoutReply();
   std::visit([&](auto& call) { Begin(turn, env(), origin(), std::move(call), deadline_); }, request_.call);
 }

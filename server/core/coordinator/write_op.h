@@ -6,7 +6,8 @@
 //      quorum (pre_read.h).
 //   3. AddVersion gives the write a *dot* (this node's id and a timestamp), and applies it to the copy.
 //   4. Replicate stores the resulting record, and sends it to all other replicas (replicator.h).
-//   5. CheckQuorum replies to the client after W acknowledgements.
+//   5. CheckQuorum replies to the client after W acknowledgements. If one of them objects to the dot
+//      (objections.h), a new operation first repeats steps 2 to 5. That is the *second round*.
 //   6. The write lingers (op_table.h) for the remaining replicas. Then StoreHintsAndEnd leaves a hint for
 //      each that has not acknowledged and has no fallback, and repair/handoff.h delivers the hints.
 //
@@ -17,8 +18,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "server/core/coordinator/local_copy.h"
+#include "server/core/coordinator/objections.h"
 #include "server/core/coordinator/pre_read.h"
 #include "server/core/coordinator/replicator.h"
 
@@ -26,7 +29,7 @@ namespace gyre {
 
 // Invariants: before Replicate the write has changed nothing, so it may be refused or restarted. From then on
 // it may take effect whatever happens. Its only error is then UNKNOWN, and it always ends by
-// StoreHintsAndEnd.
+// StoreHintsAndEnd. A second round fails only with UNKNOWN, too.
 class WriteOp final : public CallOp {
  public:
   // `call` is a PutCall or a DeleteCall.
@@ -66,8 +69,15 @@ class WriteOp final : public CallOp {
     kLingering,        // It has replied, and waits for the remaining replicas.
   };
 
-  // The common case, in order.
-  void AddVersion(const Turn& turn, WriteBase& base, uint64_t retry_floor = 0);
+  // What the first round passes on to the second.
+  struct SecondRound {
+    uint64_t above = 0;  // Objections::above
+    bool was_absent = false;
+  };
+
+  // The common case, in order. The new dot gets a counter above `above`.
+  void AddVersion(const Turn& turn, WriteBase& base, uint64_t above = 0);
+  peer::OrderCheck CheckNeeded() const;
   void Apply(const Turn& turn, const Dot& dot, Record& record);
   void ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
                         const CausalContext& reply_context);
@@ -80,7 +90,8 @@ class WriteOp final : public CallOp {
   bool MustWaitAtGate(const WriteBase& base);
   void StartPreRead(const Turn& turn, PreReadReason reason);
   void CheckPreRead(const Turn& turn);
-  void ReplicateEarlierAttempt(const Turn& turn, WriteBase& base, const Version& earlier);
+  void StartSecondRound(const Turn& turn);
+  void ReplicateEarlierAttempt(const Turn& turn, WriteBase& base);
   void ResolveRetry(const Turn& turn, WriteBase& base);
   void Restore(const Turn& turn, WriteBase& base);
   void AwaitClock() { env().awaiting_clock.push_back(id()); }
@@ -97,6 +108,10 @@ class WriteOp final : public CallOp {
   bool has_pre_read() const { return found_.merged.record != nullptr; }
   bool coordinates_as_fallback() const { return local_.is_hint(); }
   const ReplicaSet& replicas() const { return replicator_.route().replicas; }
+  // Its id is empty if no retry will ask about it.
+  peer::Attempt attempt() const {
+    return {request_.is_ordered ? request_.write_id() : WriteId{}, request_.timestamp_limit_ms()};
+  }
   int w() const { return replicator_.route().need.need; }
 
   Stage stage_ = Stage::kPreparing;
@@ -109,7 +124,9 @@ class WriteOp final : public CallOp {
   std::unique_ptr<PreRead> pre_read_;  // Set only in kPreReading.
   PreReadResult found_;
   Replicator replicator_;
-  WriteResult result_;  // The reply, if the quorum is reached.
+  Objections objections_;
+  std::optional<SecondRound> second_round_;  // Set if this operation is one.
+  WriteResult result_;                       // The reply, if the quorum is reached.
 };
 
 }  // namespace gyre

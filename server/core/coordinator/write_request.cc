@@ -46,8 +46,8 @@ absl::Status ValidatePut(WriteRequest& request, const NodeLimits& limits, uint64
     context->own.reset();
     put.retry = true;
   }
-  // A retry without a context must not overwrite what was written after its first attempt.
-  if (put.retry && !context) context.emplace();
+  // An earlier process may have sent this put long ago, so it must not replace what was written since.
+  if (put.retry && !context && put.begun_ms == 0) context.emplace();
   return absl::OkStatus();
 }
 
@@ -63,6 +63,9 @@ absl::Status ValidateDelete(WriteRequest& request) {
 absl::Status WriteRequest::Validate(const Turn& turn, const NodeLimits& limits) {
   absl::Status status = is_delete() ? ValidateDelete(*this) : ValidatePut(*this, limits, turn.time_ms);
   if (!status.ok()) return status;
+  const bool replaces_all = !context || keyspace->conflict == ConflictRule::kLastWriteWins;
+  is_ordered = turn.layouts.orders_writes && !restores && (replaces_all || !is_delete());
+  is_plain = is_ordered && replaces_all;
   token = keyspace->partition.TokenOf(key());
   row_key = MakeRowKey(keyspace->id, token.value, key());
   return status;

@@ -30,14 +30,28 @@ struct WriteRequest {
   const PutCall* put() const { return std::get_if<PutCall>(&call); }
   bool is_delete() const { return put() == nullptr; }
   bool is_strict() const { return strict || keyspace->strict; }
-  // Only puts: a repeated delete is recognised in linearizable keyspaces alone.
-  bool is_retry() const { return !is_delete() && put()->retry; }
+  // A delete with a context removes only what that covers, so its retry needs no care.
+  bool is_retry() const { return is_delete() ? is_plain && std::get<DeleteCall>(call).retry : put()->retry; }
+  // For a put that was sent before, although it does not say so.
+  void MarkAsRetry() {
+    put()->retry = true;
+    if (is_plain) put()->begun_ms = 1;  // It stays plain if it is validated again.
+  }
+  const WriteId& write_id() const {
+    return std::visit([](const auto& each) -> const WriteId& { return each.write_id; }, call);
+  }
+  uint64_t timestamp_limit_ms() const {
+    return std::visit([](const auto& each) { return each.timestamp_limit_ms; }, call);
+  }
+  uint64_t timestamp_floor_ms() const {
+    return std::visit([](const auto& each) { return each.timestamp_floor_ms; }, call);
+  }
   const std::string& key() const {
     return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
   }
   // Whether a dot's counter is within the call's timestamp_limit_ms.
   bool AllowsTimestamp(uint64_t counter) const {
-    const uint64_t limit_ms = std::visit([](const auto& each) { return each.timestamp_limit_ms; }, call);
+    const uint64_t limit_ms = timestamp_limit_ms();
     return limit_ms == 0 || MillisOfCounter(counter) <= limit_ms;
   }
   const CausalContext* context_or_null() const { return context ? &*context : nullptr; }
@@ -50,11 +64,12 @@ struct WriteRequest {
 
   Token token;
   std::string row_key;
-  // The versions that this write supersedes. Without a context, a put supersedes all versions that its
-  // coordinator knows, and a delete gets its context from a pre-read.
+  // The versions that this write supersedes. Without a context, it supersedes all that its coordinator knows.
   std::optional<CausalContext> context;
   uint64_t expires_ms = 0;  // When a put's value expires, since 1970; 0 means never.
   bool restores = false;    // The value comes from a backup (replica/restored.h).
+  bool is_ordered = false;  // Layouts::orders_writes applies to it, so replicas remember its attempts.
+  bool is_plain = false;    // It is ordered, and supersedes every lower dot.
 };
 
 }  // namespace gyre

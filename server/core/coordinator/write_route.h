@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <bit>
 #include <string_view>
 
 #include "server/core/coordinator/op_env.h"
@@ -15,6 +16,9 @@ struct WriteRoute {
   ReplicaSet replicas;               // From HoldersOf, so it includes fallbacks.
   Quorum::Group need = {};           // in the newest layout
   Quorum::Group need_previous = {};  // in the previous layout; empty unless data is moving
+
+  // Whether its quorum meets that of every other such write.
+  bool needs_majority() const { return 2 * need.need > std::popcount(need.slots); }
 };
 
 // Sets the two quorums of `route`. Fails as NeededReplicas does, and then changes nothing.

@@ -57,15 +57,16 @@ struct DeleteCall {
   std::optional<ReplicaCount> w;
   bool strict = false;
   std::optional<std::string> context;
-  // For linearizable keyspaces.
-  std::optional<uint64_t> if_version = {};
+  std::optional<uint64_t> if_version = {};  // for linearizable keyspaces
   WriteId write_id = {};
   bool retry = false;
   uint64_t stamp_ms = 0;
+  // For linearizable keyspaces.
   bool tell_value_found = false;
   uint64_t not_after_ms = 0;
   // For other keyspaces.
   uint64_t timestamp_limit_ms = 0;
+  uint64_t timestamp_floor_ms = 0;
 };
 struct GetCall {
   static constexpr size_t kContextsMax = 64;

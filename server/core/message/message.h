@@ -66,6 +66,23 @@ struct CancelPoll {};
 // The receiver's event loop answers a ping at once (coordinator/silent_peers.h). Its id must be of kCall.
 struct Ping {};
 struct Pong {};
+// What a replica checks in the first round of a write (coordinator/objections.h).
+enum class OrderCheck : uint8_t {
+  kNone,
+  kAboveFloor,  // for a put with a context
+  kAboveAll,    // for a plain write
+};
+// Whether a replica whose row has seen `row` objects to a write with this dot.
+inline bool Objects(OrderCheck check, const VersionVector& row, const Dot& write) {
+  return check != OrderCheck::kNone &&
+         (check == OrderCheck::kAboveAll ? row.Highest() : FloorOf(row)) > write;
+}
+// One attempt of a client's write, as replicas remember it for the retry (coordinator/write_retry.h).
+struct Attempt {
+  WriteId write_id;
+  uint64_t limit_ms = 0;  // Its timestamp limit, which tells it from the other attempts.
+  uint8_t witnesses = 0;  // It is complete if so many nodes remember it. 0: it is not to be remembered.
+};
 struct StoreRow {
   std::string row_key;
   RecordBytes record;
@@ -75,6 +92,8 @@ struct StoreRow {
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
   OpId returned_for = 0;     // set: it is sent back for that operation of the receiver
   bool as_delete = false;    // an accept that may use the space kept for deletes; never sent to another node
+  OrderCheck check = OrderCheck::kNone;  // The write's dot is the highest of `record`.
+  Attempt attempt = {};                  // The receiver remembers it, unless it objects or cannot check.
 };
 struct StorePage {
   std::vector<Row> rows;  // at least one, ascending
@@ -85,11 +104,15 @@ struct StoreReply {
   absl::StatusCode code = absl::StatusCode::kOk;
   bool more = false;  // the receiver holds more than it was sent
   uint32_t rows = 1;  // it answers so many StoreRow of one page, which never leave their node
+  // These two answer an OrderCheck.
+  bool refilling = false;  // The receiver's row may lack acknowledged writes, so its consent proves nothing.
+  RecordBytes unseen =
+      {};  // Its earlier row without values, if that had seen a write which the record had not.
 };
 struct FetchRow {
   std::string row_key;
   NodeId hint_for;    // set: the receiver is a fallback; NOT_FOUND when it holds nothing for that node
-  WriteId write_id;   // set: of a put that is retried; the reply says what is remembered of it
+  WriteId write_id;   // set: of a write that is retried; the reply says what is remembered of it
   bool marks = true;  // and if it was superseded, so does the record. Not where the last write wins
   bool without_values = false;  // The reply may lack the values. It must then never be stored or sent on.
 };
@@ -99,9 +122,12 @@ struct FetchReply {
   uint64_t cut = 0;    // the stable cut under which it was read
   // With a write id (replica/recent_writes.h):
   bool replaced = false;   // the sender has stored that put, and holds its value no more
-  uint64_t memory_ms = 0;  // How far back the sender knows all puts. At least 1.
+  uint64_t memory_ms = 0;  // How far back the sender knows all writes. At least 1.
   // For any read:
   bool expects_hints = false;  // The sender may have missed writes in an outage (replica/expected_hints.h).
+  // With a write id again:
+  Attempt attempt = {};      // The last one that the sender remembers. The id itself is left out.
+  bool below_floor = false;  // In place of `replaced`, for a put that MayHaveLostToFloor.
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;
@@ -285,7 +311,8 @@ struct Message {
 // A StoreReply that says nothing but "stored".
 inline bool IsPlainConfirmation(const Message& message) {
   const auto* const reply = std::get_if<peer::StoreReply>(&message.body);
-  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more && reply->rows == 1;
+  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more && reply->rows == 1 &&
+         !reply->refilling && reply->unseen == nullptr;
 }
 
 struct RowEntry;
@@ -302,6 +329,10 @@ struct RowCommit {
   RowEntry* row = nullptr;  // in the row table, where it stays until then
   Micros since;             // when this node was asked; zero: not to be told when it took long
   uint64_t charge = 0;      // its part of Replica::bytes_on_the_way
+  // For the StoreRow of a client's write.
+  bool refilling = false;      // as in StoreReply
+  bool tells_before = false;   // `before` goes into StoreReply::unseen
+  peer::Attempt attempt = {};  // to be remembered once it is durable
 };
 
 // Inputs.

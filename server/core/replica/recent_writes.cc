@@ -1,4 +1,4 @@
-// Chunks of puts in the order in which they came, each with a hash table that is filled when it is needed.
+// Chunks of writes in the order in which they came, each with a hash table that is filled when it is needed.
 #include "server/core/replica/recent_writes.h"
 
 #include <absl/hash/hash.h>
@@ -6,12 +6,13 @@
 
 namespace gyre {
 
-void RecentWrites::BeginChunk(Micros now) {
+template <typename Write>
+void Recent<Write>::BeginChunk(Micros now) {
   if (!chunks_.empty()) chunks_.back().full_at = now;
-  std::vector<NamedWrite> room;
+  std::vector<Write> room;
   while (chunks_.size() * kChunkWrites > kWritesMin &&
          (now - chunks_.front().full_at > kKept || chunks_.size() * kChunkWrites >= kWritesMax)) {
-    // A client's clock may be somewhat ahead, which makes its put seem younger.
+    // A client's clock may be somewhat ahead, which makes its write seem younger.
     complete_since_ = chunks_.front().full_at + Seconds(1);
     room = std::move(chunks_.front().writes);
     chunks_.pop_front();
@@ -20,7 +21,8 @@ void RecentWrites::BeginChunk(Micros now) {
   chunks_.emplace_back().writes = std::move(room);
 }
 
-const NamedWrite* RecentWrites::Find(const WriteId& id) {
+template <typename Write>
+const Write* Recent<Write>::Find(const WriteId& id) {
   if (id.empty()) return nullptr;
   constexpr size_t kSlots = 2 * kChunkWrites;
   // The slot that has the id, or the empty one where it belongs.
@@ -38,5 +40,8 @@ const NamedWrite* RecentWrites::Find(const WriteId& id) {
   }
   return nullptr;
 }
+
+template class Recent<NamedWrite>;
+template class Recent<peer::Attempt>;
 
 }  // namespace gyre

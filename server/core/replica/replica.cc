@@ -80,9 +80,9 @@ absl::StatusOr<Intake> Replica::Take(const Turn& turn, const std::string& row_ke
 
 void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   const auto& store = std::get<peer::StoreRow>(input.message.body);
-  const auto answer = [&](absl::StatusCode code, bool more = false) {
+  const auto answer = [&](absl::StatusCode code) {
     NoteTime(turn, {input.from, input.message.op}, SlowRow::Work::kStore, store.row_key, input.arrived, code);
-    turn.Send(input.from, input.message.op, peer::StoreReply{code, more});
+    turn.Send(input.from, input.message.op, peer::StoreReply{code});
   };
   if (const absl::StatusCode code = CheckStore(turn, input.from, store); code != absl::StatusCode::kOk) {
     if (code == absl::StatusCode::kInvalidArgument) ++stores_refused_;
@@ -135,19 +135,47 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
                              .returned_for = input.message.op});
   }
   if (below) return answer(absl::StatusCode::kOutOfRange);
-  // Also what changes nothing must be durable before it is confirmed.
-  if (merged == row->latest && row->commits_pending == 0) {
-    return answer(absl::StatusCode::kOk, more);
-  }
   const bool streamed = KindOf(input.message.op) == OpKind::kMovement;
-  Commit(turn, {.asked_by = input.from,
-                .op = input.message.op,
-                .row_key = key,
-                .after = std::move(merged),
-                .more = more,
-                .cause = streamed ? RowCause::kStreamed : RowCause::kMerged,
-                .row = row,
-                .since = input.arrived});
+  RowCommit change = {.asked_by = input.from,
+                      .op = input.message.op,
+                      .row_key = key,
+                      .after = std::move(merged),
+                      .more = more,
+                      .cause = streamed ? RowCause::kStreamed : RowCause::kMerged,
+                      .row = row,
+                      .since = input.arrived,
+                      .attempt = store.attempt};
+  if (store.check != peer::OrderCheck::kNone) CheckOrder(store, change);
+  // Also what changes nothing must be durable before it is confirmed.
+  if (change.after != row->latest || row->commits_pending != 0) return Commit(turn, std::move(change));
+  change.before = row->latest;
+  Confirm(turn, change, absl::StatusCode::kOk, /*rows=*/1);
+}
+
+// The row is judged as the record arrives. It then has every write that this replica had acknowledged before
+// the call began.
+void Replica::CheckOrder(const peer::StoreRow& store, RowCommit& change) const {
+  change.refilling = refilling() && !state_.CanServeRead(store.row_key, ReadPurpose::kClient);
+  if (change.refilling) change.attempt = {};
+  // Nearly always the record has seen all that the row has, and is itself the result of the merge.
+  if (change.after == store.record || change.row->latest == nullptr) return;
+  const VersionVector row = SeenOf(*change.row->latest);
+  const VersionVector written = SeenOf(*store.record);
+  change.tells_before = !written.Covers(row);
+  if (Objects(store.check, row, written.Highest())) change.attempt = {};
+}
+
+// Answers the node that has asked for a change, which is now durable or has failed.
+void Replica::Confirm(const Turn& turn, const RowCommit& change, absl::StatusCode code, uint32_t rows) {
+  NoteTime(turn, {change.asked_by, change.op}, SlowRow::Work::kStore,
+           IsHintKey(change.row_key) ? HintedRowKey(change.row_key) : change.row_key, change.since, code);
+  peer::StoreReply reply = {code, change.more, rows, change.refilling};
+  if (code == absl::StatusCode::kOk) {
+    RememberAttempt(turn, change.attempt);
+    if (change.tells_before)
+      reply.unseen = std::make_shared<const std::string>(WithoutValues(*change.before));
+  }
+  turn.Send(change.asked_by, change.op, std::move(reply));
 }
 
 void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
@@ -157,6 +185,7 @@ void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
             peer::StoreRow{.row_key = row_key, .record = record, .hint_for = node, .repair = true});
 }
 
+// Plain actors need no such care, because a plain write replaces all lower dots anyway.
 void Replica::NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs) {
   if (ours == theirs || theirs == nullptr) return;
   if (SeenCounter(*theirs, clock_.actor()) > KnownOf(clock_.actor(), ours)) clock_.Retire();
@@ -217,13 +246,16 @@ void Replica::Remember(const Turn& turn, const std::string& record, const Record
 }
 
 void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply) {
-  const int64_t memory_ms = (turn.now.steady - recent_.complete_since()).value / 1000;
-  reply.memory_ms = static_cast<uint64_t>(std::max<int64_t>(memory_ms, 1));
+  const Micros memory = turn.now.steady - std::max(recent_.complete_since(), attempts_.complete_since());
+  reply.memory_ms = static_cast<uint64_t>(std::max<int64_t>(memory.value / 1000, 1));
+  if (const peer::Attempt* const attempt = attempts_.Find(fetch.write_id))
+    reply.attempt = {.limit_ms = attempt->limit_ms, .witnesses = attempt->witnesses};
   const NamedWrite* const write = recent_.Find(fetch.write_id);
   if (write == nullptr) return;
   RecordBytes marked = WithSuperseded(reply.record, *write);
   // Below the cut, the row may have been collected with all that it had seen.
   reply.replaced = marked != reply.record || write->dot.counter <= cuts().gc_watermark;
+  reply.below_floor = reply.record != nullptr && MayHaveLostToFloor(SeenOf(*reply.record), write->dot);
   if (fetch.marks) reply.record = std::move(marked);
 }
 
@@ -290,8 +322,7 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
   uint32_t unanswered = 0;  // rows that the next answer is for
   for (const RowCommit& row : rows) {
     bytes_on_the_way_ -= row.charge;
-    const bool is_hint = IsHintKey(row.row_key);
-    if (is_hint) hints_.OnCommitEnded(row, ok);
+    if (IsHintKey(row.row_key)) hints_.OnCommitEnded(row, ok);
     if (ok) {
       rows_.ChangeCommitted(*row.row, row.after);
     } else {
@@ -301,9 +332,7 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
     if (!row.asked_by) continue;
     ++unanswered;
     if (&row != &rows.back() && AreOfOnePage(turn, row, *(&row + 1))) continue;
-    NoteTime(turn, {row.asked_by, row.op}, SlowRow::Work::kStore,
-             is_hint ? HintedRowKey(row.row_key) : row.row_key, row.since, code);
-    turn.Send(row.asked_by, row.op, peer::StoreReply{code, row.more, std::exchange(unanswered, 0)});
+    Confirm(turn, row, code, std::exchange(unanswered, 0));
   }
 }
 

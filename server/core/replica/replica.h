@@ -43,7 +43,14 @@ class Replica {
         clock_(clock) {}
 
   // Before the first row is stored.
-  void Begin(const Turn& turn) { recent_.Begin(turn.now.steady); }
+  void Begin(const Turn& turn) {
+    recent_.Begin(turn.now.steady);
+    attempts_.Begin(turn.now.steady);
+  }
+  // A retry will be told of this attempt (coordinator/write_retry.h).
+  void RememberAttempt(const Turn& turn, const peer::Attempt& attempt) {
+    if (attempt.witnesses != 0) attempts_.Add(attempt, turn.now.steady);
+  }
 
   // `input` holds the message of the type that the name says.
   void StoreRow(const Turn& turn, FromPeer&& input);
@@ -164,6 +171,8 @@ class Replica {
   uint64_t KnownOf(const Actor& actor, const RecordBytes& row) const;
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
+  void CheckOrder(const peer::StoreRow& store, RowCommit& change) const;
+  void Confirm(const Turn& turn, const RowCommit& change, absl::StatusCode code, uint32_t rows);
   void RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code);
   void Remember(const Turn& turn, const std::string& record, const RecordBytes& before);
   void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);
@@ -188,6 +197,7 @@ class Replica {
   ExpectedHints expected_hints_;
   SpanProbes probes_;
   RecentWrites recent_;
+  RecentAttempts attempts_;
   ActorClock clock_;
   bool clock_on_its_way_ = false;
   bool clock_advanced_ = false;

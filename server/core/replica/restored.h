@@ -73,8 +73,8 @@ inline void ApplyRestored(Record& record, Version version, uint64_t floor, uint6
     if (last_write_wins || !IsRestoring(there->dot.actor)) return;
     floor = std::max(floor, there->dot.counter);  // Siblings keep the order in which they arrive.
   }
-  // It must beat the tombstone. A live write below that has lost anyway.
-  if (last_write_wins) floor = std::max(floor, record.seen.Max());
+  // It must beat the tombstone, or the record's floor. A live write below that has lost anyway.
+  floor = std::max(floor, last_write_wins ? record.seen.Max() : FloorOf(record.seen).counter);
   version.dot = {RestoringActor(version.write_id, floor + 1), floor + 1};
   const CausalContext nothing_seen;
   Record restored;

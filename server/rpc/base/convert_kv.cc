@@ -235,7 +235,8 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
                      .strict = request.strict(),
                      .tell_value_found = request.tell_value_found(),
                      .not_after_ms = request.not_after_ms(),
-                     .timestamp_limit_ms = request.timestamp_limit_ms()};
+                     .timestamp_limit_ms = request.timestamp_limit_ms(),
+                     .timestamp_floor_ms = request.timestamp_floor_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -357,6 +358,7 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   request.set_tell_value_found(call.tell_value_found);
   request.set_not_after_ms(call.not_after_ms);
   request.set_timestamp_limit_ms(call.timestamp_limit_ms);
+  request.set_timestamp_floor_ms(call.timestamp_floor_ms);
 }
 
 void FromCall(PutCall&& call, v1::AddRequest& request) {

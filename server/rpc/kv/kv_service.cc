@@ -173,7 +173,8 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
   v1::Topology& topology = *wire.mutable_topology();
   FillTopology(backend_.outlook(), topology,
                asked.brief() ? TopologyDetail::kWithoutCounts : TopologyDetail::kAll);
-  FillServingRing(backend_.state.layouts(), topology);
+  const Layouts layouts = backend_.state.layouts();
+  FillServingRing(layouts, topology);
   MarkStopping(backend_.lane_stats.Read().stopping_peers, topology);
   if (stage == Entry::Stage::kStopping) MarkStopping({backend_.self}, topology);
   if (const auto rights = backend_.access.RightsOf(*context)) KeepWhatIsPermitted(*rights, topology);
@@ -193,6 +194,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     }
   }
   SetDistantNodesApart(topology);
+  topology.set_orders_writes(view != nullptr && layouts.orders_writes);
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.lane_stats.TimeOfDayMs(backend_.clock.Read()));
   *reply = Serialize(wire);

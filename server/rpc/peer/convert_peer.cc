@@ -113,6 +113,8 @@ absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
   return to;
 }
 
+uint8_t ToWitnesses(uint32_t count) { return static_cast<uint8_t>(std::min<uint32_t>(count, UINT8_MAX)); }
+
 }  // namespace
 
 absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
@@ -131,13 +133,18 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       v1::StoreRow& store = *from.mutable_store();
       if (!GoodRowKey(store.row_key())) return Refused("the row key of a store is invalid");
       if (store.record().empty()) return Refused("a store has no record");
-      message.body = peer::StoreRow{std::move(*store.mutable_row_key()),
-                                    ToRecord(std::move(*store.mutable_record())),
-                                    store.cut(),
-                                    NodeId{store.hint_for()},
-                                    store.repair(),
-                                    store.return_more(),
-                                    store.returned_for()};
+      if (!v1::StoreRow::OrderCheck_IsValid(store.check())) return Refused("a store has an unknown check");
+      message.body = peer::StoreRow{
+          std::move(*store.mutable_row_key()),
+          ToRecord(std::move(*store.mutable_record())),
+          store.cut(),
+          NodeId{store.hint_for()},
+          store.repair(),
+          store.return_more(),
+          store.returned_for(),
+          /*as_delete=*/false,
+          static_cast<peer::OrderCheck>(store.check()),
+          {{store.write_id_high(), store.write_id_low()}, store.limit_ms(), ToWitnesses(store.witnesses())}};
       return message;
     }
     case v1::PeerMessage::kStorePage: {
@@ -149,10 +156,14 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body = std::move(page);
       return message;
     }
-    case v1::PeerMessage::kStoreReply:
-      message.body = peer::StoreReply{static_cast<absl::StatusCode>(from.store_reply().code()),
-                                      from.store_reply().more()};
+    case v1::PeerMessage::kStoreReply: {
+      v1::StoreReply& reply = *from.mutable_store_reply();
+      message.body = peer::StoreReply{.code = static_cast<absl::StatusCode>(reply.code()),
+                                      .more = reply.more(),
+                                      .refilling = reply.refilling(),
+                                      .unseen = ToRecord(std::move(*reply.mutable_unseen()))};
       return message;
+    }
     case v1::PeerMessage::kFetch: {
       if (!GoodRowKey(from.fetch().row_key())) return Refused("the row key of a fetch is invalid");
       const bool marks = from.fetch().unmarked_write_id().empty();
@@ -166,12 +177,15 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     }
     case v1::PeerMessage::kFetchReply: {
       v1::FetchReply& reply = *from.mutable_fetch_reply();
-      message.body = peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
-                                      ToRecord(std::move(*reply.mutable_record())),
-                                      reply.cut(),
-                                      reply.replaced(),
-                                      reply.memory_ms(),
-                                      reply.expects_hints()};
+      message.body =
+          peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
+                           ToRecord(std::move(*reply.mutable_record())),
+                           reply.cut(),
+                           reply.replaced(),
+                           reply.memory_ms(),
+                           reply.expects_hints(),
+                           {.limit_ms = reply.limit_ms(), .witnesses = ToWitnesses(reply.witnesses())},
+                           reply.below_floor()};
       return message;
     }
     case v1::PeerMessage::kFetchPage: {

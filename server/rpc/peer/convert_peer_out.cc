@@ -153,14 +153,23 @@ struct ToWire {
     store.set_repair(from.repair);
     store.set_return_more(from.return_more);
     store.set_returned_for(from.returned_for);
+    store.set_check(static_cast<v1::StoreRow::OrderCheck>(from.check));
+    if (from.attempt.witnesses == 0) return;
+    store.set_witnesses(from.attempt.witnesses);
+    store.set_write_id_high(from.attempt.write_id.high);
+    store.set_write_id_low(from.attempt.write_id.low);
+    store.set_limit_ms(from.attempt.limit_ms);
   }
   void operator()(peer::StorePage& from) const {
     FromRows(from.rows, *to.mutable_store_page()->mutable_rows());
     to.mutable_store_page()->set_cut(from.cut);
   }
   void operator()(peer::StoreReply& from) const {
-    to.mutable_store_reply()->set_code(static_cast<uint32_t>(from.code));
-    to.mutable_store_reply()->set_more(from.more);
+    v1::StoreReply& reply = *to.mutable_store_reply();
+    reply.set_code(static_cast<uint32_t>(from.code));
+    reply.set_more(from.more);
+    reply.set_refilling(from.refilling);
+    if (from.unseen != nullptr) FromRecord(from.unseen, *reply.mutable_unseen());
   }
   void operator()(peer::FetchRow& from) const {
     to.mutable_fetch()->set_row_key(std::move(from.row_key));
@@ -177,6 +186,9 @@ struct ToWire {
     reply.set_cut(from.cut);
     reply.set_replaced(from.replaced);
     reply.set_memory_ms(from.memory_ms);
+    reply.set_witnesses(from.attempt.witnesses);
+    reply.set_limit_ms(from.attempt.limit_ms);
+    reply.set_below_floor(from.below_floor);
     reply.set_expects_hints(from.expects_hints);
   }
   void operator()(peer::FetchPage& from) const {
@@ -223,6 +235,8 @@ size_t WireBytes(const Message& message) {
   if (const auto* reply = std::get_if<peer::FetchReply>(&message.body)) {
     return kSmall + (reply->record ? reply->record->size() : 0);
   }
+  if (const auto* reply = std::get_if<peer::StoreReply>(&message.body))
+    return kSmall + (reply->unseen ? reply->unseen->size() : 0);
   if (const auto* asked = std::get_if<peer::Propose>(&message.body)) {
     return kSmall + asked->row_key.size() + (asked->record ? asked->record->size() : 0);
   }

@@ -1,6 +1,7 @@
 // Fields of protobuf may come in any order, and those that are repeated in several runs.
 #include "server/rpc/peer/frame_writer.h"
 
+#include <algorithm>
 #include <cassert>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
@@ -44,6 +45,20 @@ void AppendField(int field, const std::string& value, std::string& bytes) {
   bytes += value;
 }
 
+// The numeric fields of a store that a client waits for.
+uint8_t* WriteNumbers(const peer::StoreRow& store, uint8_t* at) {
+  using Store = v1::StoreRow;
+  at = Wire::WriteFixed64ToArray(Store::kCutFieldNumber, store.cut, at);
+  if (store.check != peer::OrderCheck::kNone)
+    at = Wire::WriteEnumToArray(Store::kCheckFieldNumber, static_cast<int>(store.check), at);
+  const peer::Attempt& attempt = store.attempt;
+  if (attempt.witnesses == 0) return at;
+  at = Wire::WriteUInt32ToArray(Store::kWitnessesFieldNumber, attempt.witnesses, at);
+  at = Wire::WriteFixed64ToArray(Store::kWriteIdHighFieldNumber, attempt.write_id.high, at);
+  at = Wire::WriteFixed64ToArray(Store::kWriteIdLowFieldNumber, attempt.write_id.low, at);
+  return Wire::WriteUInt64ToArray(Store::kLimitMsFieldNumber, attempt.limit_ms, at);
+}
+
 size_t RowBytes(const Row& row) {
   assert(row.record != nullptr);  // the receiver would refuse the page
   return NestedBytes(row.row_key.size()) + NestedBytes(row.record->size());
@@ -85,11 +100,13 @@ void FrameWriter::WriteEarlierMessages() {
 
 void FrameWriter::AddStore(OpId op, const peer::StoreRow& store) {
   WriteEarlierMessages();
-  const size_t store_bytes =
-      1 + sizeof store.cut + NestedBytes(store.row_key.size()) + NestedBytes(store.record->size());
-  uint8_t heads[kFieldHeadsBytesMax];
+  uint8_t numbers[kFieldHeadsBytesMax];
+  const uint8_t* const numbers_end = WriteNumbers(store, numbers);
+  const size_t store_bytes = static_cast<size_t>(numbers_end - numbers) + NestedBytes(store.row_key.size()) +
+                             NestedBytes(store.record->size());
+  uint8_t heads[2 * kFieldHeadsBytesMax];
   uint8_t* at = BeginMessage(op, v1::PeerMessage::kStoreFieldNumber, store_bytes, heads);
-  at = Wire::WriteFixed64ToArray(v1::StoreRow::kCutFieldNumber, store.cut, at);
+  at = std::copy<const uint8_t*>(numbers, numbers_end, at);
   AppendHeads(heads, BeginNested(v1::StoreRow::kRowKeyFieldNumber, store.row_key.size(), at), bytes_);
   bytes_ += store.row_key;
   AppendField(v1::StoreRow::kRecordFieldNumber, *store.record, bytes_);

@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <iostream>
 #include <memory>
-#include <mutex>
 
 #include "gyre/client.h"
 #include "tests/bench/programs/open_loop.h"
@@ -26,18 +25,13 @@ struct AttemptCounter : gyre::Observer {
   std::atomic<bool> print_node = false;
 };
 
-// Puts have no context. Where siblings are kept, a delete has that of the key's last successful put.
+// Neither puts nor deletes have a context.
 class Workload {
  public:
-  Workload(gyre::Client& client, OpenLoop& loop, size_t keys)
-      : client_(client),
-        loop_(loop),
-        siblings_(client.RulesOf("", kSetupTimeout).value().conflict == "siblings") {
+  Workload(gyre::Client& client, OpenLoop& loop, size_t keys) : client_(client), loop_(loop) {
     std::vector<gyre::PutEntry> entries(keys);
     for (size_t key = 0; key < keys; ++key) entries[key] = {loop.Key(key), value_};
-    for (const auto& put : client.PutMany(entries, {.timeout = kSetupTimeout})) {
-      contexts_.push_back(put.value().context);
-    }
+    for (const auto& put : client.PutMany(entries, {.timeout = kSetupTimeout})) (void)put.value();
   }
 
   void Start(OpenLoop::Call& call) {
@@ -46,31 +40,16 @@ class Workload {
       case OpenLoop::kGet:
         return client_.AsyncGet(loop_.Key(call.key), {}, end);
       case OpenLoop::kDelete:
-        return client_.AsyncDelete(loop_.Key(call.key), {.context = ContextOf(call.key)}, end);
+        return client_.AsyncDelete(loop_.Key(call.key), {}, end);
       case OpenLoop::kPut:
-        return client_.AsyncPut(loop_.Key(call.key), value_, {}, [this, &call](const auto& put) {
-          if (put.ok()) {
-            const std::lock_guard lock(mutex_);
-            contexts_[call.key] = put->context;
-          }
-          loop_.End(call, put.status());
-        });
+        return client_.AsyncPut(loop_.Key(call.key), value_, {}, end);
     }
   }
 
  private:
-  std::optional<std::string> ContextOf(size_t key) {
-    if (!siblings_) return std::nullopt;
-    const std::lock_guard lock(mutex_);
-    return contexts_[key];
-  }
-
   gyre::Client& client_;
   OpenLoop& loop_;
-  const bool siblings_;
   const std::string value_ = OpenLoop::Value();
-  std::mutex mutex_;
-  std::vector<std::string> contexts_;  // guarded by mutex_
 };
 
 }  // namespace

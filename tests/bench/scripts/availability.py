@@ -301,13 +301,9 @@ def measure_sick(scenario, options, rate, systems, endpoints, victim_at):
     label = f"{scenario}-{rate}"
     results = measure(options, label, systems, endpoints, during, rate, value_bytes=2000 if scenario == "large-packets" else 100)
     for system, result in results.items():
-        rows = {system: ("get", "put", "delete")}
-        if system == "last-write-wins":
-            rows = {system: ("get", "put"), "deletes without a context": ("delete",)}
-        for name, kinds in rows.items():
-            found = sick_nodes.count_failures(options.csv / f"{label}-{system}.csv", late_from[0], kinds)
-            print(SICK_ROW.format(scenario, name, rate, found.calls, found.failed, found.late_calls, found.late_failed,
-                                  round(result["lag_ms"])), flush=True)
+        found = sick_nodes.count_failures(options.csv / f"{label}-{system}.csv", late_from[0])
+        print(SICK_ROW.format(scenario, system, rate, found.calls, found.failed, found.late_calls, found.late_failed,
+                              round(result["lag_ms"])), flush=True)
 
 
 def sick_gyre(scenario, options, rate, hosts):

@@ -98,13 +98,11 @@ class Failures:
     late_failed: int = 0
 
 
-def count_failures(path, late_from_seconds, kinds):
-    """Reads the file of one load generator, and counts the calls of these kinds."""
+def count_failures(path, late_from_seconds):
+    """Reads the file of one load generator."""
     found = Failures()
     with open(path, encoding="utf-8", newline="") as lines:
         for call in csv.DictReader(lines):
-            if call["kind"] not in kinds:
-                continue
             is_late = float(call["start_ms"]) >= 1000 * late_from_seconds
             found.calls += 1
             found.failed += bool(call["error"])

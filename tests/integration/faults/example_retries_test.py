@@ -15,7 +15,7 @@ import grpc
 from grpc import StatusCode
 
 from cases import ClusterTest
-from cluster import CALL_SECONDS, ENVIRONMENT, free_ports, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
+from cluster import CALL_SECONDS, ENVIRONMENT, free_ports, kv_pb2, kv_pb2_grpc, open_channel, run
 from npm import install
 from secured import SecuredCluster
 
@@ -24,7 +24,7 @@ SOURCE = ROOT / "tests" / "interop"
 INSTALLED = pathlib.Path(os.environ["TEST_STUBS"]).parent / "interop"
 PROTOS = INSTALLED.parents[1] / "made"
 LANGUAGES = ("python", "node")
-ATTEMPTS, ATTEMPT_MS, LIMIT_MS = 8, 3000, 1000  # as in the examples
+ATTEMPTS, LIMIT_MS = 8, 1000  # as in the examples
 
 # Each case has its own key, which holds "old" at first.
 Case = collections.namedtuple("Case", "operation keyspace with_context outcome values_after")
@@ -42,8 +42,8 @@ CASES = {
         Case("put", "linearizable", False, "ok", [b"new"]),
         Case("delete", "default", True, "ok", []),
         Case("delete", "linearizable", False, "ok", []),
-        Case("delete", "default", False, "unknown", [b"old"]),
-        Case("delete", "last-write-wins", True, "unknown", [b"old"]),
+        Case("delete", "default", False, "ok", []),
+        Case("delete", "last-write-wins", True, "ok", []),
     ],
 }
 
@@ -141,10 +141,6 @@ class ExampleRetries(ClusterTest):
                 if case.operation == "put":
                     fields["value"] = b"new"
                 cls.calls[fault, language, route].append((case.operation, fields))
-        # A retry replaces values that are a clock drift older than begun_ms, which a slow reply makes earlier.
-        topology = cls.survivor.topology()
-        old_at_ms = topology.now_ms + topology.clock_drift_ms + ATTEMPT_MS
-        wait_until("a retry may replace the values", lambda: cls.survivor.topology().now_ms > old_at_ms)
 
     def outcomes(self, language, endpoints, calls):
         user = self.cluster.admin
@@ -205,7 +201,7 @@ class ExampleRetries(ClusterTest):
                 ("delete", {"keyspace": keyspace, "key": f"late {language} delete".encode()})])
 
         endpoints = self.relayed_endpoints(hold)
-        self.assertEqual(in_parallel(run_client, LANGUAGES), dict.fromkeys(LANGUAGES, ["ok", "unknown"]))
+        self.assertEqual(in_parallel(run_client, LANGUAGES), dict.fromkeys(LANGUAGES, ["ok", "ok"]))
         self.assertEqual(len(held), 2 * len(LANGUAGES))
         for key, (method, request) in held.items():
             with self.subTest(key=key):
@@ -260,7 +256,7 @@ class ExampleRetries(ClusterTest):
                     for each in later:
                         self.assertEqual((each.write_id, each.stamp_ms), (first.write_id, stamp_ms))
                         if each.retry:
-                            self.assertIn(each.begun_ms, range(SERVER_MS - 90_000, first.stamp_ms + 1))
+                            self.assertEqual(each.begun_ms, first.stamp_ms)
                     self.check_limits(kv.attempts[key], kv.arrivals_ms[key], script.errors)
 
 

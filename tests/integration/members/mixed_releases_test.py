@@ -3,8 +3,9 @@
 import os
 import unittest
 
-from cluster import GYRED, Cluster
+from cluster import GYRED, Cluster, kv_pb2, wait_until
 from losing import delete_keys, keys_of, put_keys, wait_collected, wait_status, wipe_store
+from mounts import SmallDisks
 from moving import add_node, change, holders, id_of, wait_converged
 from releases import needs_programs
 
@@ -67,6 +68,45 @@ class MixedReleases(unittest.TestCase):
         wait_status(self.cluster, "moved rows are erased",
                     lambda _: all(holders(self.cluster.nodes, key) == 3 for key in self.keys["default"]))
         self.assert_keys(self.cluster.nodes[-1])
+
+
+@needs_programs("GYRED_RELEASED")
+class PlainWrites(unittest.TestCase):
+    def use(self, node, program, orders_writes):
+        node.stop()
+        node.program = program
+        self.cluster.start()
+        wait_until("the nodes know each other's releases", lambda: all(
+            each.topology().orders_writes == orders_writes for each in self.cluster.nodes))
+
+    def test_they_are_ordered_only_while_all_members_can_and_a_downgrade_loses_nothing(self):
+        disks = self.enterContext(SmallDisks(3, 160 << 20))
+        self.cluster = Cluster(3, data_dirs=[os.path.join(path, "data") for path in disks.paths])
+        new, _, old = nodes = self.cluster.nodes
+        old.program = os.environ["GYRED_RELEASED"]
+        self.enterContext(self.cluster)
+        self.assertFalse(new.topology().orders_writes)
+        keys = [b"stays", b"expires", b"is deleted"]
+        for key in keys:
+            old.put(key, b"first")
+        self.use(old, GYRED, orders_writes=True)
+        old.stop()  # It misses the writes that raise the floor.
+        for key in keys:
+            new.put(key, b"second", **({"ttl_ms": 5000} if key == b"expires" else {}))
+        old.program = os.environ["GYRED_RELEASED"]
+        self.cluster.start()
+        wait_until("the rules are off", lambda: not any(node.topology().orders_writes for node in nodes))
+
+        for index in range(len(nodes)):
+            disks.fill(index, spare=50 << 20)
+        wait_until("the disks are full", lambda: all(node.metric("gyre_writes_refused") for node in nodes))
+        old.delete(b"is deleted")
+        wait_until("the value has expired", lambda: not new.values(b"expires"))
+        wait_collected(self.cluster)
+        for node in nodes:
+            found = [node.values(key, r=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)) for key in keys]
+            self.assertEqual(found, [[b"second"], [], []])
+        self.assertEqual([node.facts.rows_healed for node in new.topology().nodes], [0, 0, 0])
 
 
 if __name__ == "__main__":

@@ -41,6 +41,7 @@ TEST_F(NodeDeletes, AReplicaOmitsTheValuesOnlyIfAsked) {
 }
 
 TEST_F(NodeDeletes, ASiblingThatArrivesDuringTheReadSurvivesWithItsValue) {
+  StopOrderingWrites();
   Call(DeleteCall{.key = "k"});
   const Outbox::Send fetch = Sent().at(0);
   EXPECT_TRUE(std::get<peer::FetchRow>(fetch.message.body).without_values);

@@ -277,7 +277,7 @@ TEST_F(NodeTest, BadCallsAreRefusedByNameAndNothingElseHappens) {
 
 TEST_F(NodeTest, TheGreatestAndSmallestGoodCallsAreTaken) {
   Put({.key = std::string(4096, 'k'), .value = std::string(1 << 20, 'v'), .ttl_ms = 1000});
-  Put({.key = "k", .value = "", .w = Exactly(1), .ttl_ms = int64_t{100} * 365 * 24 * 3600 * 1000});
+  Put({.key = "k", .value = "", .w = Exactly(2), .ttl_ms = int64_t{100} * 365 * 24 * 3600 * 1000});
 }
 
 TEST_F(NodeTest, AValueExpiresAtTheMomentThatItsPutSays) {

@@ -36,14 +36,17 @@ TEST_F(NodeTest, AGetMergesAndRepairsWhoWasStale) {
   Call(GetCall{.key = "k"});
   const Outbox::Send fetch = Sent().at(0);
   Answer(fetch.to, fetch.message.op, peer::FetchReply{});
-  const CallResult result = Reply();
-  const auto& get = std::get<GetResult>(result.result);
-  ASSERT_EQ(get.values.size(), 1u);
-  EXPECT_EQ(get.values[0].value, "v");
   const std::vector<Outbox::Send> repairs = Sent();
   ASSERT_EQ(repairs.size(), 1u);
   EXPECT_EQ(repairs[0].to, fetch.to);
   EXPECT_TRUE(std::get<peer::StoreRow>(repairs[0].message.body).repair);
+  EXPECT_TRUE(out.replies.empty()) << "only one replica has the value";
+  Answer(fetch.to, fetch.message.op, peer::StoreReply{});
+  const CallResult result = Reply();
+  const auto& get = std::get<GetResult>(result.result);
+  ASSERT_EQ(get.values.size(), 1u);
+  EXPECT_EQ(get.values[0].value, "v");
+  EXPECT_TRUE(Sent().empty()) << "the repair is not sent twice";
 }
 
 TEST_F(NodeTest, AGetThatFindsNothingStillGivesAContext) {
@@ -104,6 +107,7 @@ TEST_F(NodeTest, GetsThatWaitForReplicasHoldNoMoreThanTheyMay) {
   Call(GetCall{.key = "k"});
   EXPECT_EQ(Reply().status.code(), absl::StatusCode::kResourceExhausted);
   Answer(first.to, first.message.op, peer::FetchReply{});
+  Answer(first.to, first.message.op, peer::StoreReply{});
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_TRUE(std::exchange(out.replies, {})[0].result.status.ok());
   Call(GetCall{.key = "k"});

@@ -100,6 +100,7 @@ TEST_F(NodeTest, TooFewReachableReplicasAreRefusedBeforeAnythingIsDone) {
 }
 
 TEST_F(NodeTest, ARetryIsAnsweredWithWhatTheFirstAttemptDid) {
+  StopOrderingWrites();  // Otherwise the retry would read first.
   const std::string context = Put(kPut);
   const Record before = OnDisk("k");
   for (const bool marked : {false, true}) {
@@ -121,6 +122,7 @@ TEST_F(NodeTest, ARetryIsAnsweredWithWhatTheFirstAttemptDid) {
 // The first attempt of a put reached A, the second B; the third was answered by A. What the writer wrote then
 // replaces both.
 TEST_F(NodeTest, AnAttemptThatItsWriterWasNotToldOfDoesNotComeBack) {
+  StopOrderingWrites();  // Otherwise the retry would read first.
   Put(kPut);
   PutCall again = kPut;
   again.retry = true;
@@ -274,14 +276,15 @@ TEST_F(NodeTest, AMintBeyondTheDriftTakesASecondActor) {
   EXPECT_EQ(out.commits.size(), 0u) << "waits for its new incarnations";
   Commit();
   ASSERT_EQ(out.commits.size(), 1u);
-  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->versions.at(0).dot, (Dot{{kA.value, 1}, far + 1}));
+  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->versions.at(0).dot,
+            (Dot{PlainActorOf({kA.value, 1}), far + 1}));
   EXPECT_FALSE(out.actor);
   Commit();
   Sent();
   Call({PutCall{.key = "other", .value = "v"}});
   ASSERT_EQ(out.commits.size(), 1u);
   const Dot dot = DecodeRecord(*out.commits[0].after)->versions.at(0).dot;
-  EXPECT_EQ(dot.actor, (Actor{kA.value, 2}));
+  EXPECT_EQ(dot.actor, PlainActorOf({kA.value, 2}));
   EXPECT_EQ(MillisOfCounter(dot.counter), kWallMs) << "and goes on from the clock";
 }
 

@@ -29,7 +29,8 @@ class LaneTest : public testing::Test,
   };
 
   void SetUp() override {
-    Turn(NewLayouts{{ThreeNodes()}}, PeerUp{kB}, PeerUp{kC});
+    // The peers report no clocks, so an ordered put with W = 1 would read first.
+    Turn(NewLayouts{{.view = ThreeNodes(), .orders_writes = false}}, PeerUp{kB}, PeerUp{kC});
     EndCommit();  // the lease of its clock
     Forget();
   }

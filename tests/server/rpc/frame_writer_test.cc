@@ -21,6 +21,9 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
     Message message = {
         any(64), peer::StoreRow{std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v'),
                                 any(64), NodeId{i % 11 == 0 ? 5U : 0U}, i % 7 == 0, i % 13 == 0}};
+    auto& store = std::get<peer::StoreRow>(message.body);
+    store.check = static_cast<peer::OrderCheck>(random() % 3);
+    store.attempt = {{any(64), any(64)}, any(64), static_cast<uint8_t>(random() % 4)};
     if (i % 5 == 0) message.body = peer::FetchRow{"key"};
     if (i % 3 == 0) {
       peer::FetchPageReply page = {.code = static_cast<absl::StatusCode>(any(3)),

@@ -113,19 +113,19 @@ TEST(SilentReplica, OrdinaryWritesAreForwardedToAnotherReplica) {
   EXPECT_EQ(failures(), 0);
 }
 
-TEST(SilentReplica, APutWithALimitIsReturnedForItsRetry) {
+TEST(SilentReplica, APutWithALimitIsReturnedForItsRetryBeforeThatLimit) {
   HangScene scene(1, ConflictRule::kLastWriteWins);
   scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(5));
   int retries = 0;
   for (size_t node = 0; node < scene.cluster.size(); ++node) {
     if (node == scene.first) continue;
     PutCall put = {
-        .keyspace = "shop", .key = "cart", .write_id = {1, node}, .timestamp_limit_ms = scene.NowMs() + 100};
+        .keyspace = "shop", .key = "cart", .write_id = {1, node}, .timestamp_limit_ms = scene.NowMs() + 250};
     const CallResult silence = {.status = absl::DeadlineExceededError("no reply")};
     const absl::Status status = scene.Try(node, put, Millis(130), Millis(300)).value_or(silence).status;
     if (status.ok()) continue;
     EXPECT_EQ(status.code(), absl::StatusCode::kUnknown);
-    EXPECT_GT(scene.NowMs(), put.timestamp_limit_ms);
+    EXPECT_LT(scene.NowMs(), put.timestamp_limit_ms);
     put.retry = true;
     put.timestamp_floor_ms = std::exchange(put.timestamp_limit_ms, 0);
     EXPECT_EQ(scene.Try(node, put, Millis(50), Millis(170)).value_or(silence).status, absl::OkStatus());

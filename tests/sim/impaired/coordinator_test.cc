@@ -36,7 +36,7 @@ TEST(ImpairedCoordinator, ALoneWriterGetsNoSiblingWhenItsNodeFillsUpAndRecovers)
   scene.cluster.Run(Millis(1));
   scene.reads = 0;
   ASSERT_EQ(scene.PutAt(0, "juice"), absl::OkStatus());
-  EXPECT_GT(scene.reads, 0) << "the node's own row may lack the last write";
+  EXPECT_EQ(scene.reads, 0) << "it replaces the last write without having seen it";
   EXPECT_EQ(scene.forwards, 1);
   const GetResult got = GetFromAll(scene.cluster, scene.kKeyspace, scene.kKey);
   ASSERT_EQ(got.values.size(), 1);

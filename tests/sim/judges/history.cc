@@ -6,15 +6,6 @@
 namespace gyre::sim {
 namespace {
 
-bool Has(const Bits& bits, size_t number) {
-  return number / 64 < bits.size() && (bits[number / 64] >> number % 64 & 1) != 0;
-}
-
-void Set(Bits& bits, size_t number) {
-  if (bits.size() <= number / 64) bits.resize(number / 64 + 1);
-  bits[number / 64] |= uint64_t{1} << number % 64;
-}
-
 void Join(Bits& bits, const Bits& other) {
   if (bits.size() < other.size()) bits.resize(other.size());
   for (size_t i = 0; i < other.size(); ++i) bits[i] |= other[i];
@@ -70,6 +61,9 @@ void History::DiskLost() {
     ++event.lost;
     if (event.pending > 0) DoubtOwnClaims(event);
   }
+  for (auto& [key, gets] : last_gets_) {
+    for (Get& get : gets) ++get.as_write.lost;
+  }
 }
 
 // A context names only its writer's last write. If that went with a disk, nobody knows what it superseded.
@@ -124,13 +118,15 @@ std::string History::Check(const Read& read) const {
   if (read.spoiled) return {};
   for (const Event* value : shown) {
     for (const Event* other : shown) {
-      if (value->attempts == 1 && other->MustSupersede(*value)) {
+      if (TookEffectOnce(*value, read) && other->MustSupersede(*value)) {
         return what + "but who put " + other->value + " had seen " + value->value;
       }
     }
     if (Resurrected(*value, read) && std::ranges::count(read.may_return, value->value) == 0)
       return what + "but " + value->value + " was superseded before by an acknowledged write";
   }
+
+  if (std::string broken = CheckOrder(read, shown); !broken.empty()) return what + broken;
 
   const auto found = by_key_.find(read.key);
   if (found == by_key_.end()) return {};
@@ -153,10 +149,10 @@ std::string History::Check(const Read& read) const {
 // Whether the one may have taken the other away.
 bool History::MayReplace(const Event& by, const Event& put, ConflictRule rule) {
   if (by.id == put.id) return false;
+  if (rule != ConflictRule::kLastWriteWins && !by.blind) return Has(by.ancestors, put.number);
   const bool later = by.pending > 0 || by.unknown || by.end >= put.start;
-  if (rule == ConflictRule::kLastWriteWins)
-    return !Has(put.ancestors, by.number) || (by.attempts > 1 && later);
-  return Has(by.ancestors, put.number) || (by.blind && later);
+  if (Has(put.ancestors, by.number) && !later) return false;
+  return !Has(put.follows, by.number);  // Otherwise their timestamps decide.
 }
 
 // Which events of the key may be why others are not shown: those that are shown, that show nothing, and those
@@ -172,7 +168,9 @@ std::vector<bool> History::Explaining(const Read& read, const Bits& shown) const
       const auto taken_away = [&](EventId other) {
         return explains[events_[other].number] && MayReplace(events_[other], event, read.rule);
       };
-      if (event.is_delete || event.expires || Has(shown, event.number) ||
+      // If its retry was superseded, a late first attempt replaces the values, and adds none.
+      const bool may_be_dead = event.blind && !event.bounded;
+      if (event.is_delete || event.expires || may_be_dead || Has(shown, event.number) ||
           std::ranges::any_of(events, taken_away)) {
         explains[event.number] = more = true;
       }
@@ -186,10 +184,10 @@ bool History::Resurrected(const Event& value, const Read& read) const {
   for (const EventId id : by_key_.at(read.key)) {
     const Event& by = events_[id];
     if (!by.MustSupersede(value) || !MustSee(by, read)) continue;
-    if (value.attempts == 1) return true;
-    // Where the last write wins nothing remembers that a retried put was superseded: an attempt that was on
-    // its way for long is a new write when it arrives, and the last.
-    if (read.rule == ConflictRule::kLastWriteWins) continue;
+    if (TookEffectOnce(value, read)) return true;
+    // Nothing remembers that a plain put was superseded: an attempt that was on its way for long is a new
+    // write when it arrives, and the last. CheckOrder judges those that timestamp limits bound.
+    if (read.rule == ConflictRule::kLastWriteWins || (value.blind && !value.bounded)) continue;
     // An attempt that came in after its writer looked, or where it did not look, is a put of its own.
     for (const EventId other : by_key_.at(read.key)) {
       const Event& link = events_[other];

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -20,6 +21,15 @@ namespace gyre::sim {
 
 using EventId = uint32_t;            // index into History::events
 using Bits = std::vector<uint64_t>;  // of events of one key, by their number there
+
+inline bool Has(const Bits& bits, size_t number) {
+  return number / 64 < bits.size() && (bits[number / 64] >> number % 64 & 1) != 0;
+}
+
+inline void Set(Bits& bits, size_t number) {
+  if (bits.size() <= number / 64) bits.resize(number / 64 + 1);
+  bits[number / 64] |= uint64_t{1} << number % 64;
+}
 
 // A client's causal context as the model knows it.
 struct Claims {
@@ -47,13 +57,15 @@ struct Event {
   Key key;
   size_t number = 0;  // among the events of its key
   bool is_delete = false;
-  bool blind = false;  // sent without a context
+  bool blind = false;   // sent without a context
+  bool bounded = true;  // False if it was retried without timestamp limits, so that an attempt may come late.
   bool expires = false;
   std::string value;
   WriteId write_id;
   std::vector<Claims::Claim> claims;
   Bits ancestors;  // all events that it may supersede by its context
   Bits surely;     // those of them that it must supersede, and whoever has seen it, too
+  Bits follows;    // the acknowledged events that its quorum must have ordered it after
   std::optional<EventId>
       own;  // the last write of the same client, which its context names: it must supersede that
   Micros start;
@@ -110,8 +122,19 @@ class History {
     // With regions, in place of `r` and `n`: the copies of a write in the group that this read has asked, or
     // 0 if the two quorums need not meet.
     std::function<int(const Event&)> copies_in_group = {};
+    Micros ordered_since = {};  // No node has stopped ordering writes since then.
+    // Of `values`, those whose put got a second timestamp, and so may have taken effect twice.
+    std::vector<std::string> stamped_again = {};
   };
   std::string Check(const Read& read) const;
+
+  // The promises of docs/using/consistency.md are in history_order.cc.
+  // A write was acknowledged by a majority. `round` describes that majority as if it had been read.
+  void Ordered(EventId id, const Read& round);
+  // For a get of a majority that has passed Check, with the vector of its context. Writes up to `cut` may
+  // have been garbage-collected.
+  std::string CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut);
+  void NoteUnbounded(EventId id) { events_[id].bounded = false; }
 
   const Event& event(EventId id) const { return events_[id]; }
   const Event* OfValue(const std::string& value) const;
@@ -129,6 +152,10 @@ class History {
     return event.acked && *event.acked < read.start && Kept(event, read) > 0 &&
            (read.copies_in_group || read.r + event.w > read.n);
   }
+  static bool TookEffectOnce(const Event& put, const Read& read) {
+    return put.attempts == 1 && std::ranges::count(read.stamped_again, put.value) == 0;
+  }
+  std::string CheckOrder(const Read& read, const std::vector<const Event*>& shown) const;
   void DoubtOwnClaims(Event& event) const;
   bool Resurrected(const Event& value, const Read& read) const;
   static bool MayReplace(const Event& by, const Event& put, ConflictRule rule);
@@ -137,6 +164,12 @@ class History {
   std::vector<Event> events_;
   std::map<Key, std::vector<EventId>> by_key_;
   std::map<std::string, EventId> by_value_;
+  // A get has left what it returned on a majority, as if it had written that.
+  struct Get {
+    Event as_write;
+    VersionVector seen;
+  };
+  std::map<Key, std::deque<Get>> last_gets_;
 };
 
 }  // namespace gyre::sim

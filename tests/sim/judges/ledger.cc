@@ -29,6 +29,9 @@ bool HasValue(const Record& record, const std::string& text) {
   return std::ranges::count(record.versions, text, &Version::value) > 0;
 }
 
+// Whether a record with this vector, and without that version, removes it in a merge.
+bool Removes(const VersionVector& seen, const Dot& dot) { return seen.Covers(dot) || dot < FloorOf(seen); }
+
 uint64_t OldestValueOf(const Record& record) {
   uint64_t oldest = UINT64_MAX;
   for (const Version& version : record.versions) oldest = std::min(oldest, version.dot.counter);
@@ -143,7 +146,8 @@ void Ledger::Written(NodeId writer, Entry& entry, const Record& record, const st
     const auto is_dropped = [&](const Dot& dot) {
       return record.seen.Covers(dot) && std::ranges::count(record.versions, dot, &Version::dot) == 0;
     };
-    if (std::ranges::none_of(value.dots, is_dropped) &&
+    const bool is_below_floor = std::ranges::max(value.dots) < FloorOf(entry.writes);
+    if (!is_below_floor && std::ranges::none_of(value.dots, is_dropped) &&
         std::ranges::count(record.superseded, value.write_id, &SupersededWrite::write_id) == 0)
       continue;
     value.replaced = entry.may_replace;
@@ -167,11 +171,11 @@ void Ledger::Answered(const SimNode& node, const Call& call, const CallResult& r
   for (auto& [text, value] : entry->values) {
     if (value.deleted || value.dots.empty()) continue;
     value.deleted = entry->rule == ConflictRule::kLinearizable ? value.acknowledged && value.replaced
-                                                               : after.seen.Covers(value.dots.front());
+                                                               : Removes(after.seen, value.dots.front());
     if (!value.deleted) continue;
     value.deleted_dots = {value.dots.front()};
     std::copy_if(value.dots.begin() + 1, value.dots.end(), std::back_inserter(value.deleted_dots),
-                 [&](const Dot& dot) { return after.seen.Covers(dot); });
+                 [&](const Dot& dot) { return Removes(after.seen, dot); });
     if (cluster_.ever_lost()) LookForDelete(*entry, text, value);
   }
 }
@@ -245,7 +249,7 @@ void Ledger::Look(bool silently) {
 bool Ledger::HasTombstone(SimNode& node, const Entry& entry, const std::string& text, const Value& value) {
   return std::ranges::any_of(RecordsOn(node, entry), [&](const RecordBytes& bytes) {
     const Record record = AsShown(bytes, entry.rule);
-    const auto is_covered = [&](const Dot& dot) { return record.seen.Covers(dot); };
+    const auto is_covered = [&](const Dot& dot) { return Removes(record.seen, dot); };
     return std::ranges::all_of(value.deleted_dots, is_covered) && !HasValue(record, text);
   });
 }
@@ -303,8 +307,8 @@ void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
     if (Holds(node, entry, version.value)) continue;
     // Written() goes by a put's highest attempt. A crash may have taken that before it reached any disk.
     // Then a write that wins against the last stored attempt replaces the value.
-    if (entry.rule == ConflictRule::kLastWriteWins && value.dots.size() > 1 &&
-        version.dot < after.seen.Highest()) {
+    const Dot floor = entry.rule == ConflictRule::kLastWriteWins ? after.seen.Highest() : FloorOf(after.seen);
+    if (value.dots.size() > 1 && version.dot < floor) {
       value.holders.erase(node.id());
       value.replaced = !FindHolders(entry, version.value, value);
       continue;

@@ -17,7 +17,9 @@ void Ledger::RemoveAsked(Entry& entry, const CausalContext& context) {
 
 // If a coordinator makes two adds in one turn, the ledger may see the second one's record first.
 void Ledger::NoteLaterAdds(const Entry& entry, const Dot& dot, Value& add) {
-  const auto is_later = [&](const Dot& other) { return other.actor == dot.actor && other > dot; };
+  const auto is_later = [&](const Dot& other) {
+    return (other.actor == dot.actor || IsPlain(other.actor)) && other > dot;
+  };
   for (const auto& [text, other] : entry.values) {
     if (std::ranges::any_of(other.dots, is_later)) add.replaced_by.insert(text);
   }

@@ -65,6 +65,7 @@ class Moves {
     std::vector<NodeId> kept;
     Witnesses witnesses;
     std::shared_ptr<const SharedMachines> machines;
+    bool orders_writes;
   };
   void SetMemberFacts(const MemberFacts& facts);
 

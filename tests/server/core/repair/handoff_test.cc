@@ -19,7 +19,7 @@ struct HandoffTest : NodeTest {
   // A put that B confirms; C is left to the test.
   OpId PutOnAAndB() {
     Sent();
-    Call(kPut);
+    Call(PutCall{.key = kPut.key, .value = kPut.value});  // Without a write id, each is a new put.
     const OpId op = sent.at(0).message.op;
     Commit();
     Answer(kB, op, peer::StoreReply{});
