@@ -83,8 +83,8 @@ class Regions(unittest.TestCase):
         wait_until("the put has crossed", lambda: self.carts(west))
         cluster.link.cut("west")
         cluster.wait_cut("west")
-        east.put(b"cart", b"milk", keyspace="carts")
-        west.put(b"cart", b"bread", keyspace="carts")
+        for node, value in ((east, b"milk"), (west, b"bread")):
+            node.put(b"cart", value, keyspace="carts", context=node.get(b"cart", keyspace="carts").context)
         west.delete(b"old", keyspace="carts")
         self.assertEqual(self.carts(east), {b"old": [b"tea"], b"cart": [b"milk"]})
         self.assertEqual(self.carts(west), {b"cart": [b"bread"]})

@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from cluster import GYRED, Cluster, kv_pb2, wait_until
+from cluster import CALL_SECONDS, GYRED, Cluster, admin_pb2, kv_pb2, wait_until
 from losing import delete_keys, keys_of, put_keys, wait_collected, wait_status, wipe_store
 from mounts import SmallDisks
 from moving import add_node, change, holders, id_of, wait_converged
@@ -102,7 +102,8 @@ class PlainWrites(unittest.TestCase):
         wait_until("the disks are full", lambda: all(node.metric("gyre_writes_refused") for node in nodes))
         old.delete(b"is deleted")
         wait_until("the value has expired", lambda: not new.values(b"expires"))
-        wait_collected(self.cluster)
+        wait_until("the full disks have erased it", lambda: not any(
+            node.admin.NodeDump(admin_pb2.NodeDumpRequest(key=b"expires"), timeout=CALL_SECONDS).record for node in nodes), 90)
         for node in nodes:
             found = [node.values(key, r=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)) for key in keys]
             self.assertEqual(found, [[b"second"], [], []])
