@@ -2,6 +2,7 @@
 #include "storage/format/bytes.h"
 
 #include <bit>
+#include <cstring>
 #include <utility>
 
 #include "storage/format/xxh3.h"
@@ -49,6 +50,16 @@ std::string ByteWriter::Finish() {
 
 uint64_t ByteReader::LongVarint(uint8_t first) {
   uint64_t value = first & 0x7f;
+  // A plain actor's incarnation has five bytes, and a put reads it dozens of times. So that length needs no
+  // loop.
+  uint32_t next = 0;
+  if (rest_.size() >= sizeof next) std::memcpy(&next, rest_.data(), sizeof next);
+  next = BigEndian(next);
+  if ((next & 0x80808080) == 0x80808000 && (next & 0xff) != 0) {
+    rest_.remove_prefix(sizeof next);
+    return value | (next >> 24 & 0x7f) << 7 | (next >> 16 & 0x7f) << 14 | (next >> 8 & 0x7f) << 21 |
+           uint64_t{next & 0x7f} << 28;
+  }
   for (int shift = 7; shift < 64; shift += 7) {
     const uint8_t byte = Byte();
     const uint64_t bits = byte & 0x7f;
