@@ -172,7 +172,8 @@ void Replica::Confirm(const Turn& turn, const RowCommit& change, absl::StatusCod
   peer::StoreReply reply = {code, change.more, rows, change.refilling};
   if (code == absl::StatusCode::kOk) {
     RememberAttempt(turn, change.attempt);
-    if (change.tells_before)
+    // If an earlier batch has failed, `before` is now what the disk has, which may be nothing.
+    if (change.tells_before && change.before != nullptr)
       reply.unseen = std::make_shared<const std::string>(WithoutValues(*change.before));
   }
   turn.Send(change.asked_by, change.op, std::move(reply));

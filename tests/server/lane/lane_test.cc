@@ -202,6 +202,17 @@ TEST_F(LaneTest, OnlyALargeBatchStartsBeforeTheRestOfTheTurn) {
   EXPECT_EQ(rows_of_next_batch("large", Lane::kLargeBatchBytes), 2U);
 }
 
+TEST_F(LaneTest, AWriteIsConfirmedAlthoughTheRowThatItMetWasLostWithItsBatch) {
+  Turn(StoreOf(50, "cart", RecordOf("milk", kC, 9)));
+  FromPeer checked = StoreOf(51, "cart", RecordOf("tea", kB, 7));
+  std::get<peer::StoreRow>(checked.message.body).check = peer::OrderCheck::kAboveAll;
+  Turn(std::move(checked));
+  EndCommit(absl::UnavailableError("the disk has failed"));
+  EndCommit();
+  EXPECT_EQ(Confirmed(), (std::map<OpId, absl::StatusCode>{{50, absl::StatusCode::kUnavailable},
+                                                           {51, absl::StatusCode::kOk}}));
+}
+
 TEST_F(LaneTest, NobodyIsToldBeforeItIsDurable) {
   Turn(PutOf(1, "mine", "v"), StoreOf(50, "theirs", RecordOf("v", kB, 7)));
   EXPECT_TRUE(replies_.empty());

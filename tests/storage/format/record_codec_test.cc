@@ -137,6 +137,7 @@ constexpr Bad kBad[] = {
     {"only the format", "01"},
     {"trailing bytes", "01 00 00 00 00"},
     {"a padded varint", "01 80 00 00 00"},
+    {"a varint that is padded to five bytes", "01 01 000000000000000a 8180808000 0000000000000020 00 00"},
     {"a varint beyond 64 bits", "01 ffffffffffffffffff 02 00 00"},
     {"a varint without an end", "01 ffffffffffffffffffffffff"},
     {"more entries than bytes", "01 ffffffffffffffff7f 00 00"},
