@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/format/context_codec.h"
 #include "tests/cases/scripted_cluster.h"
 
 namespace gyre::cases {
