@@ -85,12 +85,12 @@ gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB OR GYRE_BUILD_HTTP)
   gyre_folder(gateway client/gateway NEEDS gyre_client Boost::headers absl::strings absl::synchronization absl::time OpenSSL::SSL
-                                           ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
+                                           absl::flat_hash_map ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
   gyre_build_fast(gyre_gateway)
 endif()
 
 if(GYRE_BUILD_HTTP)
-  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::flat_hash_map)
+  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::hash)
   gyre_program(gyre-http   client/http/main.cc NEEDS gyre_http_gateway gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_http_gateway gyre-http)
 endif()

@@ -63,6 +63,7 @@ Call::Call(std::shared_ptr<Connection> connection, Request request, Settings set
     resumed_without_stamp_ = write.retry && !stamp_is_given_;
   });
   deadline_ = connection_->Now() + settings_.timeout;
+  history().given_floor_ms = settings_.timestamp_floor_ms;
   if (settings_.not_first) tried_.push_back(*settings_.not_first);
 }
 
@@ -208,7 +209,10 @@ void Call::Later(NextStep next) {
       self->plan_.After(Fate::kNotSent, absl::CancelledError("the client was destroyed"));
       return self->End(self->plan_.Final());
     }
-    if (self->connection_->Now() >= self->deadline_) return self->End(self->plan_.AtDeadline());
+    // An attempt that runs out of time would turn a refusal into an unknown outcome.
+    const bool keeps_refusal = self->plan_.is_refused_write() && self->IsAlmostOver();
+    if (keeps_refusal || self->connection_->Now() >= self->deadline_)
+      return self->End(self->plan_.AtDeadline());
     if (next == NextStep::kSameNode) return self->Attempt(self->peer_);
     self->AttemptElsewhere();
   });
@@ -222,6 +226,12 @@ void Call::End(absl::Status status) {
     asked += connection_->AddressOf(peer);
   }
   if (!asked.empty()) status.SetPayload(kAskedPayload, absl::Cord(asked));
+  if (history().limit_ms != 0 && OutcomeUnknown(status)) {
+    history().NoteLost();
+    const auto left = std::chrono::ceil<milliseconds>(history().floor_at - connection_->Now());
+    status.SetPayload(kLateAttemptsPayload,
+                      absl::Cord(std::to_string(history().floor_ms) + " " + std::to_string(left.count())));
+  }
   Conclude(std::move(status));
 }
 

@@ -21,7 +21,8 @@ std::string NewWriteId(Connection& connection);
 
 // The payload of a status that names the nodes which were asked, joined by commas.
 inline constexpr char kAskedPayload[] = "gyre/asked";
-inline constexpr char kVersionPayload[] = "gyre/version";  // decimal
+inline constexpr char kVersionPayload[] = "gyre/version";             // decimal
+inline constexpr char kLateAttemptsPayload[] = "gyre/late-attempts";  // the two numbers of LateAttempts
 
 // Threads: attempts follow one another, so no two threads are ever inside one Call.
 class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Call> {
@@ -31,7 +32,8 @@ class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Cal
     std::chrono::milliseconds timeout{0};
     std::optional<PeerId> not_first;  // of the first round: this node is asked already
     std::shared_ptr<Tracker> tracker;
-    bool races = false;  // with another for one answer: whoever started both calls TellEnd
+    bool races = false;               // with another for one answer: whoever started both calls TellEnd
+    uint64_t timestamp_floor_ms = 0;  // See InternalWrite.
   };
   // A write that has no write id is given one here.
   Call(std::shared_ptr<Connection> connection, Request request, Settings settings);

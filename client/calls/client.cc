@@ -13,7 +13,7 @@
 #include "client/base/forks.h"
 #include "client/calls/call_of.h"
 #include "client/calls/handle.h"
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 #include "client/calls/settle.h"
 #include "client/calls/update.h"
 #include "client/transport/cork.h"
@@ -62,7 +62,7 @@ void StartCall(const std::shared_ptr<Connection>& connection, Request request, C
 
 void StartPage(const std::shared_ptr<Connection>& connection, ScanRequest request, Call::Settings settings,
                Client::Callback<ScanPage> done) {
-  if (request.mark_unsettled) done = AfterSettling(connection, request, settings, std::move(done));
+  if (request.settled) done = AfterSettling(connection, request, settings, std::move(done));
   StartCall<ScanPage>(connection, std::move(request), std::move(settings), std::move(done));
 }
 
@@ -108,6 +108,15 @@ std::optional<uint64_t> VersionFound(const absl::Status& status) {
   const absl::optional<absl::Cord> payload = status.GetPayload(kVersionPayload);
   if (!payload) return std::nullopt;
   return std::stoull(std::string(*payload));
+}
+
+LateAttempts LateAttemptsOf(const absl::Status& write_status) {
+  const absl::optional<absl::Cord> payload = write_status.GetPayload(kLateAttemptsPayload);
+  if (!payload) return {};
+  uint64_t limit_ms = 0;
+  int64_t left_ms = 0;
+  std::istringstream(std::string(*payload)) >> limit_ms >> left_ms;
+  return {limit_ms, milliseconds(left_ms)};
 }
 
 std::vector<std::string> NodesAsked(const absl::Status& status) {
@@ -204,11 +213,11 @@ void Client::Together(const std::function<void()>& start_calls) {
 
 void Client::AsyncPut(std::string key, std::string value, const PutOptions& options,
                       Callback<PutResult> done) {
-  InternalPut().Start(*this, std::move(key), std::move(value), options, std::move(done));
+  InternalWrite().Start(*this, std::move(key), std::move(value), options, std::move(done));
 }
 
-void InternalPut::Start(Client& client, std::string key, std::string value, const PutOptions& options,
-                        Client::Callback<PutResult> done) const {
+void InternalWrite::Start(Client& client, std::string key, std::string value, const PutOptions& options,
+                          Client::Callback<PutResult> done) const {
   const Client::Handle& handle = *client.handle_;
   if (absl::Status here = InItsProcess(handle.forks); !here.ok()) return Answer(done, std::move(here));
   if (options.may_have_been_sent && options.write_id.empty()) {
@@ -239,22 +248,31 @@ void InternalPut::Start(Client& client, std::string key, std::string value, cons
   StartCall<PutResult>(handle.connection, std::move(request),
                        {.kind = CallKind::kPut,
                         .timeout = options.timeout.value_or(client.timeout_),
-                        .tracker = handle.tracker},
+                        .tracker = handle.tracker,
+                        .timestamp_floor_ms = timestamp_floor_ms},
                        std::move(done));
 }
 
 void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
-  PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
+  InternalWrite().StartAdd(*this, std::move(key), delta, options, std::move(done));
+}
+
+void InternalWrite::StartAdd(Client& client, std::string key, int64_t delta, const AddOptions& options,
+                             Client::Callback<PutResult> done) const {
+  const Client::Handle& handle = *client.handle_;
+  if (absl::Status here = InItsProcess(handle.forks); !here.ok()) return Answer(done, std::move(here));
+  PutRequest request{.keyspace = options.keyspace.empty() ? client.keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .ttl = options.ttl,
                      .delta = delta,
                      .lowest = options.lowest,
                      .highest = options.highest};
-  StartCall<PutResult>(
-      handle_->connection, std::move(request),
-      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
-      std::move(done));
+  StartCall<PutResult>(handle.connection, std::move(request),
+                       {.kind = CallKind::kPut,
+                        .timeout = options.timeout.value_or(client.timeout_),
+                        .tracker = handle.tracker,
+                        .timestamp_floor_ms = timestamp_floor_ms},
+                       std::move(done));
 }
 
 void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetResult> done) {
@@ -287,8 +305,14 @@ void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetRe
 }
 
 void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
-  DeleteRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
+  InternalWrite().StartDelete(*this, std::move(key), options, std::move(done));
+}
+
+void InternalWrite::StartDelete(Client& client, std::string key, const DeleteOptions& options,
+                                Client::Callback<DeleteResult> done) const {
+  const Client::Handle& handle = *client.handle_;
+  if (absl::Status here = InItsProcess(handle.forks); !here.ok()) return Answer(done, std::move(here));
+  DeleteRequest request{.keyspace = options.keyspace.empty() ? client.keyspace_ : options.keyspace,
                         .key = std::move(key),
                         .w = options.w,
                         .strict = options.strict,
@@ -296,11 +320,13 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
                         .if_version = options.if_version,
                         .tell_value_found = options.tell_value_found,
                         .not_after_ms = options.not_after_ms};
-  done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
-  StartCall<DeleteResult>(
-      handle_->connection, std::move(request),
-      {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
-      std::move(done));
+  done = AfterWrite(handle.contexts, request.keyspace, request.key, std::move(done));
+  StartCall<DeleteResult>(handle.connection, std::move(request),
+                          {.kind = CallKind::kDelete,
+                           .timeout = options.timeout.value_or(client.timeout_),
+                           .tracker = handle.tracker,
+                           .timestamp_floor_ms = timestamp_floor_ms},
+                          std::move(done));
 }
 
 void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done) {
@@ -312,7 +338,7 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
                       .page_rows = options.page_rows,
                       .keys_only = options.keys_only,
                       .r = options.r,
-                      .mark_unsettled = options.settled,
+                      .settled = options.settled,
                       .after_key = options.after_key,
                       .first_token = options.first_token,
                       .last_token = options.last_token};
@@ -333,7 +359,7 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
                       .keys_only = options.keys_only,
                       .r = options.r,
                       .range = {{options.from, options.to, options.reverse}},
-                      .mark_unsettled = options.settled};
+                      .settled = options.settled};
   StartPage(
       handle_->connection, std::move(request),
       {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},

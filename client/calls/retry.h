@@ -51,6 +51,8 @@ class RetryPlan {
 
   // False while every attempt was refused, or not sent. The next one is then a first attempt again.
   bool may_have_effect() const { return may_have_effect_; }
+  // A node has refused the write, and no attempt can have had an effect.
+  bool is_refused_write() const { return kind_ != CallKind::kRead && answered_ && !may_have_effect_; }
   // How long to wait before the next attempt: 20 ms, doubling to a second, of which the lower half is sure
   // and the upper half follows `random`. Nothing before another node is tried because the last could not be
   // reached, or was silent.

@@ -1,4 +1,5 @@
-// Settled pages: the keys that a node has marked as unsettled are read again by gets. Internal to the SDK.
+// Nodes of the previous release do not settle pages. They mark the unsettled keys, which the SDK then gets.
+// Internal to the SDK.
 #pragma once
 
 #include <memory>

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/base/callbacks.h"
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -85,7 +85,7 @@ void Write(Updating& update, GetResult read, Resolved resolved, std::function<vo
                        .context = std::move(read.context),
                        .ttl = options.ttl,
                        .timeout = options.timeout};
-  InternalPut{.else_expires_at_ms = expiry}.Start(update.client, update.key, *std::move(resolved), put,
+  InternalWrite{.else_expires_at_ms = expiry}.Start(update.client, update.key, *std::move(resolved), put,
                                                   written);
 }
 

@@ -6,7 +6,7 @@
 
 #include "client/base/callbacks.h"
 #include "client/calls/handle.h"
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 #include "gyre/client.h"
 
 namespace gyre {
@@ -32,10 +32,10 @@ absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddO
 }
 
 absl::StatusOr<PutResult> Client::Put(std::string key, std::string value, const PutOptions& options) {
-  return InternalPut().Run(*this, std::move(key), std::move(value), options);
+  return InternalWrite().Run(*this, std::move(key), std::move(value), options);
 }
 
-absl::StatusOr<PutResult> InternalPut::Run(Client& client, std::string key, std::string value,
+absl::StatusOr<PutResult> InternalWrite::Run(Client& client, std::string key, std::string value,
                                            const PutOptions& options) const {
   return Await<absl::StatusOr<PutResult>>(
       [&](auto done) { Start(client, std::move(key), std::move(value), options, std::move(done)); });

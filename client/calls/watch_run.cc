@@ -69,7 +69,7 @@ absl::StatusOr<std::optional<WatchEvent>> WatchRun::Next(TimePoint deadline, con
     if (shut_down_) return absl::CancelledError("the client's connection was shut down");
     const TimePoint now = connection_->Now();
     if (now >= deadline) return std::nullopt;
-    Watcher::Calls calls = watcher_.Advance(now);
+    Watcher::Calls calls = watcher_.Advance(now, client_.ClusterTimeMs());
     WakeAt(std::min(calls.again, deadline));
     Client::Together([&] { Start(std::move(calls)); });
     if (std::optional<WatchEvent> event = TakeEvent()) return event;
@@ -102,9 +102,8 @@ void WatchRun::Start(Watcher::Calls calls) {
   }
   if (!calls.page) return;
   auto& [id, scan] = *calls.page;
-  client_.AsyncScan(
-      {.keyspace = scan.keyspace, .prefix = scan.prefix, .r = scan.r, .settled = scan.mark_unsettled},
-      std::move(scan.cursor), AnswerTo<ScanPage>(id));
+  client_.AsyncScan({.keyspace = scan.keyspace, .prefix = scan.prefix, .r = scan.r}, std::move(scan.cursor),
+                    AnswerTo<ScanPage>(id));
 }
 
 void WatchRun::WakeAt(TimePoint time) {
@@ -134,7 +133,8 @@ absl::Status Client::Watch(const WatchOptions& options, const std::function<bool
                 .prefix = prefix,
                 .whole_key = options.key.has_value(),
                 .from_now = options.from_now,
-                .patience = timeout_},
+                .patience = timeout_,
+                .expiry_bytes = Watcher::kExpiryBytesMax},
                options.on_freshness);
   for (;;) {
     const absl::StatusOr<std::optional<WatchEvent>> next = run.Next(TimePoint::max(), options.stop);

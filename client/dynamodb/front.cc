@@ -221,7 +221,8 @@ void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respon
                .host = std::string(request.Header("host")),
                .policy = {.stores_settings_without_effect = flags_.store_settings_without_effect,
                           .stream_shards = static_cast<uint8_t>(flags_.stream_shards),
-                          .stream_shard_seconds = flags_.stream_shard_seconds}},
+                          .stream_shard_seconds = flags_.stream_shard_seconds},
+               .caller = request.caller},
               [respond = std::move(respond)](ApiReply reply) { respond(ResponseOf(std::move(reply))); });
 }
 
@@ -239,6 +240,8 @@ std::string Front::Metrics() const {
   metrics.Add("write_conflicts_total",
               "Writes that were retried because another writer had changed the item.",
               counts.write_conflicts);
+  metrics.Add("abandoned_writes_total", "Writes that were dropped, because their client had disconnected.",
+              counts.abandoned_writes);
   metrics.Add("transaction_attempts_total", "Transaction attempts, including retries after conflicts.",
               counts.transaction_attempts);
   metrics.Add(

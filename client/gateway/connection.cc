@@ -176,7 +176,7 @@ void HttpConnection::Refuse(HttpResponse response) {
 void HttpConnection::HandOver() {
   keeps_alive_ = parser_->keep_alive();
   HttpRequest request = std::move(parser_->request);
-  request.socket = socket_.native_handle();
+  request.caller = {socket_.native_handle()};
   is_head_ = request.method == "HEAD";
   parser_.reset();
   // The connection is moved along, because it must be destroyed on the thread of its loop.

@@ -1,12 +1,12 @@
 // An HTTP request that has arrived whole, and its response.
 #pragma once
 
-#include <poll.h>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "client/gateway/caller.h"
 #include "client/gateway/reply_text.h"
 
 namespace gyre::gateway {
@@ -17,14 +17,7 @@ struct HttpRequest {
   std::vector<std::pair<std::string, std::string>>
       headers;  // names in lower case, in the order of their arrival
   std::string body;
-  int socket = -1;  // Only for CallerHasLeft. The server keeps it open until the request is answered.
-
-  // Whether the client has closed the connection, or at least its sending side. Any thread may ask, until the
-  // request is answered.
-  bool CallerHasLeft() const {
-    pollfd watched = {.fd = socket, .events = POLLRDHUP, .revents = 0};
-    return poll(&watched, 1, /*timeout=*/0) > 0;
-  }
+  Caller caller = {};
 
   // The first value of that name; empty if there is none.
   std::string_view Header(std::string_view name) const {

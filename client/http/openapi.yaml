@@ -4,7 +4,7 @@ info:
   version: "1"
   description: >
     The keys of a Gyre cluster. Status 504, or a broken connection, means that a write may have been applied. After any
-    other error, nothing has changed. HEAD works wherever GET does. Later releases only add to this API.
+    other error, the request has changed nothing. HEAD works wherever GET does. Later releases only add to this API.
 servers:
   - url: http://127.0.0.1:7480
 paths:
@@ -20,7 +20,7 @@ paths:
       parameters:
         - name: format
           in: query
-          description: With raw, the bytes of the latest value. With json, all siblings and their context.
+          description: With raw, the bytes of the value. With json, all siblings and their context.
           schema: {type: string, enum: [raw, json], default: raw}
         - $ref: "#/components/parameters/r"
         - $ref: "#/components/parameters/context"
@@ -32,9 +32,6 @@ paths:
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
             Gyre-Context: {$ref: "#/components/headers/Context"}
-            Gyre-Siblings:
-              description: The number of values, if a raw get shows only the latest of several. There is no context then.
-              schema: {type: integer}
             Gyre-Expires-At: {description: "When the raw value expires, in milliseconds since 1970.", schema: {type: integer}}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
@@ -44,6 +41,14 @@ paths:
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
         "404": {$ref: "#/components/responses/NoValue"}
+        "409":
+          description: A raw get has found siblings. Merge them, and put the result with the context.
+          headers:
+            Gyre-Context: {$ref: "#/components/headers/Context"}
+            Gyre-Siblings: {description: The number of values., schema: {type: integer}}
+          content:
+            application/json:
+              schema: {allOf: [{$ref: "#/components/schemas/Error"}, {$ref: "#/components/schemas/KeyState"}]}
         "412": {$ref: "#/components/responses/ConditionFailed"}
         default: {$ref: "#/components/responses/Error"}
     put:
@@ -51,6 +56,10 @@ paths:
       summary: Write a value.
       parameters:
         - $ref: "#/components/parameters/ttl"
+        - name: keep_expiry
+          in: query
+          description: Keeps the expiry of the current value; with siblings, the latest. Without a value, ttl decides.
+          schema: {type: boolean, default: false}
         - $ref: "#/components/parameters/w"
         - $ref: "#/components/parameters/context"
         - $ref: "#/components/parameters/ifMatch"
@@ -162,7 +171,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
       content: *error
     OutcomeUnknown: {description: The write may have been applied., content: *error}
-    Error: {description: "400, 403, 405, 409, 413, 429 or 503. Nothing has changed.", content: *error}
+    Error: {description: "400, 403, 405, 409, 413, 429 or 503. This request has changed nothing.", content: *error}
   schemas:
     Duration: {type: string, pattern: "^[0-9]+(ms|s|m|h|d)$"}
     Replicas: {type: string, pattern: "^(one|quorum|all|[0-9]+)$"}

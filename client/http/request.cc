@@ -113,6 +113,10 @@ constexpr Field kParameters[] = {
      [](const std::string& text, KeyCall& call) {
        return (call.ttl = notation::ParseDuration(text)).has_value();
      }},
+    {"keep_expiry", kPut, "true or false",
+     [](const std::string& text, KeyCall& call) {
+       return (call.keep_expiry = text == "true") || text == "false";
+     }},
     {"r", kGet | kList, kReplicaCount, SetReplicas},
     {"w", kPut | kDelete, kReplicaCount, SetReplicas},
     {"add", kAdd, "a signed 64-bit integer, without a plus sign",

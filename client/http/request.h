@@ -30,6 +30,7 @@ struct KeyCall {
   std::optional<std::chrono::milliseconds> timeout = {};
   std::optional<Replicas> replicas = {};  // R or W
   std::optional<std::chrono::milliseconds> ttl = {};
+  bool keep_expiry = false;
   std::optional<std::string> context = {};
   bool as_json = false;  // A get returns all siblings as JSON, instead of one value's bytes.
 

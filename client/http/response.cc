@@ -36,26 +36,38 @@ Json ErrorJson(absl::StatusCode code, std::string_view message, bool may_have_ch
             {"outcome", may_have_changed ? "unknown" : "unchanged"}}}};
 }
 
-HttpResponse ConditionFailed(std::string_view message, uint64_t version) {
-  Json json = ErrorJson(absl::StatusCode::kAborted, message, /*may_have_changed=*/false);
+HttpResponse ConditionFailed(std::string_view message, uint64_t version, bool in_doubt = false) {
+  Json json = ErrorJson(absl::StatusCode::kAborted, message, in_doubt);
   json["error"]["version"] = version;
   return JsonResponse(412, json, ETagHeader(version));
 }
 
+// A client that took one sibling for the key's value would replace the others with its next put.
+HttpResponse Conflict(const KeyCall& call, const GetResult& found) {
+  Json json =
+      ErrorJson(absl::StatusCode::kFailedPrecondition,
+                Join("the key has ", found.values.size(),
+                     " siblings. Merge the values of this response, and PUT the result with its context "
+                     "as the header Gyre-Context"),
+                /*may_have_changed=*/false);
+  notation::AddKeyState(json, call.key, found);
+  return JsonResponse(409, json,
+                      Join("Gyre-Siblings: ", found.values.size(), "\r\n", ContextHeader(found.context)));
+}
+
+// REQUIRES: the key has at most one value.
 HttpResponse RawValue(GetResult found) {
-  // A write with the context would replace siblings that the client has not seen.
-  std::string headers = found.values.size() > 1 ? Join("Gyre-Siblings: ", found.values.size(), "\r\n")
-                                                : ContextHeader(found.context);
+  std::string headers = ContextHeader(found.context);
   if (!found.found()) {
     return JsonResponse(
         404, ErrorJson(absl::StatusCode::kNotFound, "the key has no value", /*may_have_changed=*/false),
         headers);
   }
-  Value& latest = found.values.back();  // They are ordered by timestamp.
-  if (latest.expires_at_ms != 0) headers += Join("Gyre-Expires-At: ", latest.expires_at_ms, "\r\n");
-  return {.body = std::move(latest.bytes),
+  Value& value = found.values.front();
+  if (value.expires_at_ms != 0) headers += Join("Gyre-Expires-At: ", value.expires_at_ms, "\r\n");
+  return {.body = std::move(value.bytes),
           .content_type = "application/octet-stream",
-          .headers = Join(kSafetyHeaders, ETagHeader(latest.version), headers)};
+          .headers = Join(kSafetyHeaders, ETagHeader(value.version), headers)};
 }
 
 Json WriteJson(const KeyCall& call, const auto& result) {
@@ -74,7 +86,6 @@ int HttpStatusOf(const KeyCall& call, const absl::Status& status) {
     case absl::StatusCode::kUnauthenticated:
       return 403;
     case absl::StatusCode::kAborted:
-      return ReasonOf(status) == Reason::kTooLate ? 503 : 409;
     case absl::StatusCode::kFailedPrecondition:
     case absl::StatusCode::kOutOfRange:
       return 409;
@@ -100,7 +111,7 @@ HttpResponse ResponseToGet(const KeyCall& call, GetResult found) {
     notation::AddKeyState(json, call.key, found);
     response = JsonResponse(200, json, ETagHeader(found.version()) + ContextHeader(found.context));
   } else {
-    response = RawValue(std::move(found));
+    response = found.values.size() > 1 ? Conflict(call, found) : RawValue(std::move(found));
   }
   response.may_be_dropped = true;
   return response;
@@ -139,19 +150,23 @@ HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result) {
   return JsonResponse(200, WriteJson(call, result), ContextHeader(result.context));
 }
 
-HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status) {
+HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status, bool in_doubt) {
   std::string message(status.message());
-  const int http_status = HttpStatusOf(call, status);
+  int http_status = HttpStatusOf(call, status);
+  if (ReasonOf(status) == Reason::kTooManySiblings) message += " (GET the key, then PUT with Gyre-Context)";
+  if (http_status == 504) {
+    message += ". The write may have been applied, so read the key before you repeat it";
+  } else if (in_doubt) {
+    message =
+        Join("an earlier copy of this request may have been applied, so read the key. This copy failed: ",
+             message);
+    // Clients that look only at the status would conclude that nothing has changed.
+    if (http_status == 429 || http_status == 503) http_status = 504;
+  }
   if (const std::optional<uint64_t> version = VersionFound(status);
       version && http_status == 409 && call.operation != Operation::kAdd)
-    return ConditionFailed(message, *version);
-  if (ReasonOf(status) == Reason::kTooLate)
-    message = "the write reached the cluster after its timeout; nothing was changed. Send it again";
-  if (ReasonOf(status) == Reason::kTooManySiblings)
-    message += " (GET with ?format=json, then PUT with Gyre-Context)";
-  if (http_status == 504)
-    message += ". The write may have been applied, so read the key before you repeat it";
-  return JsonResponse(http_status, ErrorJson(status.code(), message, http_status == 504));
+    return ConditionFailed(message, *version, in_doubt);
+  return JsonResponse(http_status, ErrorJson(status.code(), message, http_status == 504 || in_doubt));
 }
 
 HttpResponse Refusal(int http_status, const absl::Status& why) {

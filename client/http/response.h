@@ -1,6 +1,7 @@
 // From the result of a call to its HTTP response. Pure functions.
 //
-// Status 504 means that a write may have been applied. After any other error, nothing has changed.
+// Status 504 means that a write may have been applied. After any other error, this request has changed
+// nothing.
 #pragma once
 
 #include <absl/status/status.h>
@@ -16,8 +17,9 @@ HttpResponse ResponseToList(const KeyCall& call, const ScanPage& page);
 HttpResponse ResponseToWrite(const KeyCall& call, const PutResult& result);  // A put or an add.
 HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result);
 
-// For an error of the SDK.
-HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status);
+// For an error of the SDK. `in_doubt`: an earlier copy of this request may have been applied, or may still
+// be.
+HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status, bool in_doubt = false);
 // For a request that has not reached the cluster.
 HttpResponse Refusal(int http_status, const absl::Status& why);
 

@@ -1,7 +1,6 @@
 // Routes HTTP requests, and watches whether the cluster answers.
 #include "client/http/service.h"
 
-#include <boost/asio/post.hpp>
 #include <spdlog/spdlog.h>
 
 #include "client/gateway/metrics_page.h"
@@ -11,7 +10,6 @@
 namespace gyre::http {
 namespace {
 
-constexpr size_t kWorkers = 4;
 constexpr std::chrono::seconds kStopPatience{8};
 constexpr std::chrono::seconds kHealthTimeout{2};
 // An answer lists all nodes, and a large cluster has many gateways. So an idle one asks only every five
@@ -23,14 +21,12 @@ constexpr std::string_view kOperationNames[] = {"get", "put", "delete", "add", "
 
 Service::Service(Flags flags, Client client)
     : flags_(std::move(flags)),
-      workers_(kWorkers),
       env_{.client = std::move(client),
            .default_timeout = flags_.timeout,
            .now = std::chrono::steady_clock::now,
-           .after = [this](std::chrono::microseconds time,
-                           std::function<void()> task) { server_->After(time, std::move(task)); },
-           .run_blocking =
-               [this](std::function<void()> task) { boost::asio::post(workers_, std::move(task)); }} {}
+           .after = [this](std::chrono::microseconds time, std::function<void()> task) {
+             server_->After(time, std::move(task));
+           }} {}
 
 absl::Status Service::Start() {
   absl::StatusOr<std::unique_ptr<gateway::HttpServer>> server = gateway::HttpServer::Bind(
@@ -126,7 +122,7 @@ std::string Service::Metrics() const {
   gateway::MetricsPage page("gyre_http_", {std::move(requests)});
   page.AddServer(server_->numbers());
   page.Add("abandoned_writes_total", "Writes that were dropped, because their client had disconnected.",
-           env_.abandoned_writes);
+           env_.order.dropped());
   page.Add("healthy", "1 while some node answers.", healthy_ ? 1 : 0);
   return page.Text();
 }

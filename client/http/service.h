@@ -5,7 +5,6 @@
 #include <absl/status/status.h>
 #include <absl/synchronization/mutex.h>
 #include <atomic>
-#include <boost/asio/thread_pool.hpp>
 #include <map>
 #include <memory>
 #include <string>
@@ -36,7 +35,6 @@ class Service {
   std::string Metrics() const;
 
   const Flags flags_;
-  boost::asio::thread_pool workers_;
   std::unique_ptr<gateway::HttpServer> server_;
   CallEnv env_;
 

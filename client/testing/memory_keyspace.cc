@@ -238,7 +238,7 @@ AttemptResult MemoryKeyspace::Answer(const DeleteRequest& del, uint64_t now_ms) 
 AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
   const ScanRequest::Range range = scan.range.value_or(ScanRequest::Range{});
   const std::string partition(partition_.PartitionOf(scan.prefix.empty() ? range.from : scan.prefix));
-  absl::Status status = CheckReplicas("r", scan.r, settings_);
+  absl::Status status = CheckReplicas("r", scan.r, {.name = settings_.name});  // A scan may ask a minority.
   status.Update(rules::CheckScan({scan.range.has_value(), scan.prefix, range.from, range.to, scan.after_key,
                                   scan.first_token, scan.last_token, scan.page_rows},
                                  settings_.name, partition_));

@@ -12,14 +12,13 @@ namespace gyre {
 inline namespace sdk_v1 {
 namespace {
 
-// The other kinds of write are linearizable, and need no bounds.
 void SetTimestampBounds(const TimestampBounds& bounds, v1::SessionRequest& request) {
   const auto set = [&](auto& write) {
     write.set_timestamp_limit_ms(bounds.limit_ms);
     write.set_timestamp_floor_ms(bounds.floor_ms);
   };
   if (request.has_put()) set(*request.mutable_put());
-  if (request.has_put_keeping()) set(*request.mutable_put_keeping());
+  if (request.has_add()) set(*request.mutable_add());
   if (request.has_delete_()) set(*request.mutable_delete_());
 }
 

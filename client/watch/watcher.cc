@@ -39,11 +39,13 @@ std::optional<WatchEvent> Watcher::TakeEvent() {
   return event;
 }
 
-Watcher::Calls Watcher::Advance(TimePoint now) {
+Watcher::Calls Watcher::Advance(TimePoint now, uint64_t cluster_ms) {
+  cluster_ms_ = cluster_ms;
   Calls calls;
   if (!status_.ok()) return calls;
   LookUp(now, calls);
   if (sources_.empty()) return calls;
+  if (ReadsLists()) OweExpired(now, calls);
   AdvancePhase(now, calls);
   if (phase_ == Phase::kScanning || phase_ == Phase::kStalled) Scan(now, calls);
   if (phase_ != Phase::kScanning) AskSources(now, calls);
@@ -177,8 +179,22 @@ void Watcher::Scan(TimePoint now, Calls& calls) {
                 {.keyspace = settings_.keyspace,
                  .prefix = settings_.prefix,
                  .cursor = cursor_,
-                 .r = Replicas::Quorum(),
-                 .mark_unsettled = true}};
+                 .r = Replicas::Quorum()}};
+}
+
+// A get decides whether the key is gone, because its expiry may just have been extended.
+void Watcher::OweExpired(TimePoint now, Calls& calls) {
+  const auto time_of = [&](uint64_t ms) {
+    constexpr uint64_t kAheadMsMax = 3'600'000;
+    return now + milliseconds(static_cast<int64_t>(std::min(ms, cluster_ms_ + kAheadMsMax) - cluster_ms_));
+  };
+  const auto is_due = [&](uint64_t ms) { return ms != UINT64_MAX && HasCome(time_of(ms), now, calls); };
+  if (phase_ == Phase::kFollowing && is_due(expiries_.first_forgotten_ms())) return Reset();
+  // The other half is left to the nodes' lists.
+  while (owed_.size(OwedGets::kFirstTries) < kOwedMax / 2 && is_due(expiries_.next_due_ms())) {
+    const TimePoint since = time_of(expiries_.next_due_ms());
+    owed_.Listed(now, expiries_.TakeNext(), /*replicas=*/1, since);
+  }
 }
 
 void Watcher::GetOwed(TimePoint now, Calls& calls) {
@@ -371,6 +387,7 @@ void Watcher::Reset() {
   AbandonGets([](const std::string&) { return true; });
   owed_.Clear(OwedGets::kRetries);
   told_ = ToldKeys(/*complete=*/true);
+  expiries_ = Expiries(settings_.expiry_bytes);
   cursor_.clear();
   page_ = 0;
 }
@@ -433,7 +450,19 @@ void Watcher::ReadFailed(const absl::Status& why) {
   if (absl::IsPermissionDenied(why) || absl::IsUnauthenticated(why)) status_ = why;
 }
 
+// A node whose clock is behind still returns an expired value. The key is then read again after a pause.
+void Watcher::NoteExpiry(const std::string& key, const GetResult& state) {
+  constexpr uint64_t kPauseMs = 500;
+  uint64_t due_ms = 0;
+  for (const Value& value : state.values) {
+    if (value.expires_at_ms != 0 && (due_ms == 0 || value.expires_at_ms < due_ms))
+      due_ms = value.expires_at_ms;
+  }
+  expiries_.Set(key, due_ms != 0 && due_ms <= cluster_ms_ ? cluster_ms_ + kPauseMs : due_ms);
+}
+
 void Watcher::Tell(std::string key, GetResult state) {
+  if (settings_.expiry_bytes != 0) NoteExpiry(key, state);
   if (!settings_.repeats && !told_.IsNews(key, state, /*may_hold_others=*/phase_ == Phase::kStalled)) return;
   reset_came_last_ = false;
   events_.push_back({.key = std::move(key), .state = std::move(state)});

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "client/watch/expiries.h"
 #include "client/watch/open_gaps.h"
 #include "client/watch/owed_gets.h"
 #include "client/watch/told_keys.h"
@@ -32,8 +33,9 @@ class Watcher {
   static constexpr size_t kGetsInOutageMax = 512;
   static constexpr std::chrono::seconds kLateAfter{3};  // Then the program is warned.
   static constexpr size_t kOwedMax = 4096;              // beyond, entries are left in the nodes' lists
-  static constexpr int kOverrunsMax = 3;                // resets in a row
-  static constexpr int kRefusalsMax = 12;               // in a row by one node, which takes eight seconds
+  static constexpr size_t kExpiryBytesMax = 64 << 20;
+  static constexpr int kOverrunsMax = 3;   // resets in a row
+  static constexpr int kRefusalsMax = 12;  // in a row by one node, which takes eight seconds
 
   struct Settings {
     std::string keyspace = {};
@@ -43,6 +45,7 @@ class Watcher {
     std::chrono::milliseconds patience{5000};  // for the very first answer
     std::chrono::milliseconds gather{20};      // as in OwedGets
     bool repeats = false;                      // every get is told, also if it shows nothing new
+    size_t expiry_bytes = 0;                   // The limit for Expiries. 0: an expiry causes no event.
   };
 
   using CallId = uint64_t;
@@ -57,7 +60,7 @@ class Watcher {
     };
     struct Page {
       CallId id = 0;
-      ScanRequest request;  // the driver settles its rows
+      ScanRequest request;
     };
     std::vector<Question> questions;
     std::vector<CallId> cancelled;  // Earlier questions, whose answers are no longer needed.
@@ -68,7 +71,8 @@ class Watcher {
 
   Watcher(Settings settings, TimePoint now);
 
-  Calls Advance(TimePoint now);
+  // `cluster_ms` is the cluster's time at `now`. Only expiries need it.
+  Calls Advance(TimePoint now, uint64_t cluster_ms = 0);
   void Answered(TimePoint now, CallId id, absl::StatusOr<ChangesReply> reply);
   void Answered(TimePoint now, CallId id, absl::StatusOr<GetResult> got);
   void Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page);
@@ -108,6 +112,7 @@ class Watcher {
   void AskSources(TimePoint now, Calls& calls);
   void LookUp(TimePoint now, Calls& calls);
   void Scan(TimePoint now, Calls& calls);
+  void OweExpired(TimePoint now, Calls& calls);
   void GetOwed(TimePoint now, Calls& calls);
   ChangesRequest QuestionFor(uint64_t node, bool waits) const;
   GetRequest GetOf(std::string key) const;
@@ -124,6 +129,7 @@ class Watcher {
   void ForgetCluster();
   void CancelQuestions(auto of_node);
   void AbandonGets(auto of_key);
+  void NoteExpiry(const std::string& key, const GetResult& state);
   void Tell(std::string key, GetResult state);
   size_t SilentSources() const;
 
@@ -167,6 +173,8 @@ class Watcher {
   OpenGaps gaps_;
   OwedGets owed_{settings_.gather};
   std::map<CallId, std::string> gets_;  // under way, with their keys
+  Expiries expiries_{settings_.expiry_bytes};
+  uint64_t cluster_ms_ = 0;  // at the last Advance
   ToldKeys told_{/*complete=*/!settings_.from_now};
 };
 

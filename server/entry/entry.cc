@@ -64,15 +64,10 @@ absl::Status Entry::Check(const Caller& caller, const Call& call) {
   return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
 }
 
-// A write with a timestamp limit is refused by that limit, and exactly. A linearizable write with a stamp
-// comes from a client that knows that it may be applied late, and that has not_after_ms to prevent it.
+// A write with a timestamp limit is refused by that limit, and exactly.
 Micros Entry::TimeLostInPauses(const Call& call, Micros now) const {
   const auto of_write = [&](const auto& write) {
-    const Micros paused = write.timestamp_limit_ms == 0 ? pauses_.Recent(now) : Micros{};
-    if (paused == Micros{} || write.stamp_ms == 0) return paused;
-    const std::shared_ptr<const View> view = state_.view();
-    const KeyspaceSpec* const keyspace = view == nullptr ? nullptr : KeyspaceOfCall(*view, write.keyspace);
-    return keyspace != nullptr && keyspace->linearizable() ? Micros{} : paused;
+    return write.timestamp_limit_ms == 0 ? pauses_.Recent(now) : Micros{};
   };
   if (const auto* const put = std::get_if<PutCall>(&call)) return of_write(*put);
   if (const auto* const del = std::get_if<DeleteCall>(&call)) return of_write(*del);

@@ -106,11 +106,13 @@ TEST_F(FullDisk, DeletesAreRefusedBeforeTheTombstonesOfOtherReplicas) {
       cluster.RunUntil([&] { return cluster.RowsOnDisk(a) + cluster.RowsOnDisk(c) == 0; }, Seconds(120)));
 }
 
-TEST_F(FullDisk, APutThatOnlyItsCoordinatorStoresNamesTheDiskAndStaysUnknown) {
+TEST_F(FullDisk, APutThatNoQuorumCanStoreIsRefusedAndStoredNowhere) {
+  const size_t rows = cluster.RowsOnDisk(a);
   Limit({b, c}, kRepairs);
   const absl::Status status = cluster.Ask(a, PutCall{.key = "k", .value = "v"}).status;
-  EXPECT_EQ(status.code(), absl::StatusCode::kUnknown);
-  EXPECT_THAT(std::string(status.message()), testing::HasSubstr("has a full disk"));
+  EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_THAT(std::string(status.message()), testing::HasSubstr("the disk is full"));
+  EXPECT_EQ(cluster.RowsOnDisk(a), rows);
 }
 
 }  // namespace

@@ -36,46 +36,81 @@ TEST_F(RegisterTraces, AReadShowsOnlyWhatIsDecided) {
   EXPECT_EQ(Get(a), "new");
 }
 
-// The rows of a scan through `node`, as "k=value" or "k?" for one that is unsettled.
-std::string SettledRows(ScriptedCluster& cluster, size_t node) {
+// The rows of a scan through `node`, as "k=value", or the code of its error.
+std::string ScannedRows(ScriptedCluster& cluster, size_t node, ScanCall call = {.keyspace = "r"}) {
   std::string rows;
-  ScanCall call = {.keyspace = "r", .mark_unsettled = true};
   do {
-    const ScanResult page = std::get<ScanResult>(cluster.Ask(node, call).result);
-    for (const ScanRow& row : page.rows)
-      rows += row.key + (row.unsettled ? "?" : "=" + row.values.at(0).value);
+    const CallResult result = cluster.Ask(node, call);
+    if (!result.status.ok()) return rows + absl::StatusCodeToString(result.status.code());
+    const auto& page = std::get<ScanResult>(result.result);
+    for (const ScanRow& row : page.rows) rows += row.key + "=" + row.values.at(0).value;
     call.cursor = page.next_cursor;
   } while (!call.cursor.empty());
   return rows;
 }
 
-TEST_F(RegisterTraces, APageMarksARowThatOnlyAMinorityHas) {
+TEST_F(RegisterTraces, APageCommitsARowThatOnlyAMinorityHas) {
   Put(a, "old");
   cluster.Run(Millis(50));
-  EXPECT_EQ(SettledRows(cluster, a), "k=old");
+  EXPECT_EQ(ScannedRows(cluster, a), "k=old");
   ASSERT_TRUE(Accepts(b, BallotIn(1), "new"));
   cluster.Run(Millis(5));
-  EXPECT_EQ(SettledRows(cluster, b), "k?");
+  const std::string shown = ScannedRows(cluster, b);
+  CutOff(b);
+  EXPECT_EQ(shown, "k=" + Get(a));
 }
 
-TEST_F(RegisterTraces, APageMarksARowThatAllHaveButAPromiseMayUndo) {
+TEST_F(RegisterTraces, APageFailsIfItCannotDecideARowUnlessItMayBeUnsettled) {
+  Put(a, "old");
+  cluster.Run(Millis(50));
+  ASSERT_TRUE(Accepts(b, BallotIn(1), "new"));
+  cluster.Run(Millis(5));
+  hold = [](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::Propose>(message.body);
+  };
+  EXPECT_EQ(ScannedRows(cluster, b), "UNAVAILABLE");
+  EXPECT_EQ(ScannedRows(cluster, b, {.keyspace = "r", .allow_unsettled = true}), "k=new");
+  EXPECT_EQ(ScannedRows(cluster, b, {.keyspace = "r", .r = ReplicaCount{ReplicaCount::How::kOne}}), "k=new");
+}
+
+TEST_F(RegisterTraces, APageCommitsARowThatAllHaveButAPromiseMayUndo) {
   const uint64_t high = BallotIn(9);
   const uint64_t low = BallotIn(5);
   ASSERT_TRUE(Promises(b, high) && Promises(c, high));
   ASSERT_TRUE(Accepts(a, low, "low"));
   EXPECT_FALSE(Accepts(b, low, "low") || Accepts(c, low, "low"));
   cluster.Run(Millis(50));
-  EXPECT_EQ(SettledRows(cluster, a), "k?");
-  EXPECT_EQ(Get(a), "low");
-  cluster.Run(Millis(50));
-  EXPECT_EQ(SettledRows(cluster, a), "k=low");
+  EXPECT_EQ(ScannedRows(cluster, a), "k=low");
+  EXPECT_FALSE(Accepts(b, high, "high") || Accepts(c, high, "high"));
 }
 
-TEST_F(RegisterTraces, APageMarksADeleteThatIsNotDecided) {
+TEST_F(RegisterTraces, APageDecidesADeleteThatOnlyAMinorityHas) {
   Put(a, "old");
   ASSERT_EQ(Ask(b, {.record = EncodeRegister({}, BallotIn(1))}).result, peer::VoteResult::kGranted);
   cluster.Run(Millis(5));
-  EXPECT_EQ(SettledRows(cluster, b), "k?");
+  const std::string shown = ScannedRows(cluster, b);
+  CutOff(b);
+  EXPECT_EQ(shown == "k=old", Get(a) == "old");
+}
+
+TEST_F(RegisterTraces, AWriteDoesNotBeginAfterItsTimestampLimit) {
+  Put(a, "old");
+  PutCall late = PutOf("late");
+  late.timestamp_limit_ms = MillisOfCounter(BallotIn(0)) - 1000;
+  const CallResult refused = cluster.Ask(b, late);
+  EXPECT_EQ(FailureReasonOf(refused.status), FailureReason::kTooLate);
+  EXPECT_EQ(Get(a), "old");
+  late.timestamp_limit_ms = refused.refusal.value_or(KeyRefusal{}).stamp_ms + 1000;
+  EXPECT_TRUE(cluster.Ask(b, late).status.ok());
+}
+
+TEST_F(RegisterTraces, AWriteAboveAFloorStopsAnAttemptWithThatLimitAtOnce) {
+  PutCall abandoned = PutOf("milk");
+  PutCall later = PutOf("tea");
+  later.timestamp_floor_ms = abandoned.timestamp_limit_ms = NowMs() + 100;
+  ASSERT_TRUE(cluster.Ask(a, later).status.ok());
+  EXPECT_EQ(FailureReasonOf(cluster.Ask(a, abandoned).status), FailureReason::kTooLate);
+  EXPECT_EQ(Get(a), "tea");
 }
 
 TEST_F(RegisterTraces, AWriteIsRefusedAfterItsTimeButItsRetryIsNot) {
@@ -350,10 +385,14 @@ TEST_F(MovingRegisters, EachLayoutNeedsItsMajority) {
   }
 }
 
-TEST_F(MovingRegisters, APageOfOneLayoutSettlesNothing) {
+TEST_F(MovingRegisters, APageNeedsAMajorityOfBothLayouts) {
   Put(a, "x");
   BeginMove();
-  EXPECT_EQ(SettledRows(cluster, a), "k?");
+  EXPECT_EQ(ScannedRows(cluster, a), "k=x");
+  hold = [](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::Propose>(message.body);
+  };
+  EXPECT_EQ(ScannedRows(cluster, a), "UNAVAILABLE");
 }
 
 TEST_F(MovingRegisters, WhoIsBehindIsRefused) {

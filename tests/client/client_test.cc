@@ -221,9 +221,10 @@ TEST_F(ClientTest, AnUpdateThatCouldNotReadHasWrittenNothing) {
 }
 
 TEST_F(ClientTest, ScanFollowsTheCursor) {
-  mock->script = {Ok(ScanPage{.rows = {{.key = "a", .values = {}, .context = ""}}, .next_cursor = "after a"}),
-                  Ok(ScanPage{.rows = {}, .next_cursor = "after b"}),
-                  Ok(ScanPage{.rows = {{.key = "c", .values = {}, .context = ""}}, .next_cursor = ""})};
+  mock->script = {
+      Ok(ScanPage{.rows = {{.key = "a", .values = {Value{}}, .context = ""}}, .next_cursor = "after a"}),
+      Ok(ScanPage{.rows = {}, .next_cursor = "after b"}),
+      Ok(ScanPage{.rows = {{.key = "c", .values = {Value{}}, .context = ""}}, .next_cursor = ""})};
   std::vector<std::string> keys;
   ASSERT_TRUE(
       client

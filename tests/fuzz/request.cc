@@ -57,7 +57,7 @@ void FromScan(const ScanCall& call, auto& request) {
   request.set_cursor(call.cursor);
   request.set_limit(call.limit);
   request.set_keys_only(call.keys_only);
-  request.set_mark_unsettled(call.mark_unsettled);
+  request.set_allow_unsettled(call.allow_unsettled);
   SetCount(call.r, [&] { return request.mutable_r(); });
 }
 

@@ -17,8 +17,7 @@ absl::Status LiveCatalog::WhileBusy(const std::function<absl::Status()>& call) c
 }
 
 absl::StatusOr<Descriptions> LiveCatalog::ReadAll() {
-  const RangeOptions all = {
-      .keyspace = dynamodb::kCatalogKeyspace, .prefix = dynamodb::kTablesPartition, .settled = true};
+  const RangeOptions all = {.keyspace = dynamodb::kCatalogKeyspace, .prefix = dynamodb::kTablesPartition};
   Descriptions tables;
   const auto add = [&](const ScanRow& row) {
     tables[row.key.substr(all.prefix.size())] = dynamodb::ParseTable(row.values.front().bytes);

@@ -7,7 +7,7 @@
 #include <random>
 #include <utility>
 
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 #include "storage/format/context_codec.h"
 
 namespace gyre::backup {
@@ -106,7 +106,7 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job) {
     // A coordinator whose clock is behind may lack the sibling before. For a retry it reads a quorum first.
     options.may_have_been_sent = true;
   }
-  const InternalPut internal = {.beyond_partition_limit = true,
+  const InternalWrite internal = {.beyond_partition_limit = true,
                                 .version_above = job->key.linearizable_version};
   internal.Start(client_, job->key.key, what.bytes, options,
                  [this, job](const absl::StatusOr<PutResult>& put) { AfterPut(job, put); });

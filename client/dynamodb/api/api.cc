@@ -237,7 +237,9 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
         turnstile.Leave(bytes);
       },
       seat);
-  std::function<void()> begin = [call = std::move(call), arrived] {
+  std::function<void()> begin = [call = std::move(call), arrived, blocks] {
+    // Writes of items and transactions check their caller later, just before they take effect.
+    if (blocks && call->caller().HasLeft()) return call->Fail(CallerHasLeft(call->tables().cluster));
     if (std::chrono::steady_clock::now() - arrived < kWaitToBeginMax) return call->Run();
     call->Fail({Error::Kind::kThrottled,
                 "this gateway had no room for the request within five seconds; nothing was changed. Send "

@@ -185,7 +185,8 @@ void WriteAll(const BatchRef& batch) {
                                          .row_key = each.row_key,
                                          .apply = apply,
                                          .done = done,
-                                         .is_blind = !each.consumed->is_wanted()});
+                                         .is_blind = !each.consumed->is_wanted(),
+                                         .caller = batch->call->caller()});
   }
 }
 

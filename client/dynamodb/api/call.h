@@ -13,6 +13,7 @@
 #include "client/dynamodb/protocol/admission.h"
 #include "client/dynamodb/rows/item_writer.h"
 #include "client/dynamodb/table/catalog.h"
+#include "client/gateway/caller.h"
 
 namespace gyre::dynamodb {
 
@@ -29,6 +30,7 @@ struct ApiRequest {
   std::shared_ptr<const Grants> grants;
   std::string host = {};  // as the client calls this front
   Policy policy = {};
+  gateway::Caller caller = {};
   // For the operations that can read or write: set to true once the request is known to change nothing.
   std::shared_ptr<bool> only_reads = {};
   bool always_reads = false;  // The operation cannot write.
@@ -83,6 +85,7 @@ class Call : public std::enable_shared_from_this<Call> {
   Seat& seat() { return *seat_; }
   std::string_view body() const { return request_.body; }
   const Grants& grants() const { return *request_.grants; }
+  gateway::Caller caller() const { return request_.caller; }
   const Policy& policy() const { return request_.policy; }
   const std::string& host() const { return request_.host; }
 

@@ -71,7 +71,8 @@ void Submit(const CallRef& call, const std::shared_ptr<ItemWrite>& write) {
            [call, write](Failure failure) {
              failure ? call->Fail(*std::move(failure)) : call->Reply(std::move(write->reply));
            },
-       .is_blind = is_blind});
+       .is_blind = is_blind,
+       .caller = call->caller()});
 }
 
 void WriteItem(const CallRef& call, Fields& request, WriteAction::Kind kind) {

@@ -249,6 +249,7 @@ ReplyText ReplyToWrites(const TransactCall& transact, bool is_repeated) {
 // Ends the call, unless it throws.
 Task<> RunTransaction(TransactRef transact) {
   transact->request.discard_results = std::bind_front(DiscardResults, std::ref(*transact));
+  transact->request.caller = transact->call->caller();
   const TransactionEnd end =
       co_await Transact(transact->call->tables(), transact->call->seat(), transact->request);
   if (!end.reasons.empty()) co_return CancelCall(*transact, end.reasons);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <absl/strings/str_cat.h>
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <string>
@@ -59,10 +60,21 @@ class Error : public std::exception {
   const std::string& message() const { return message_; }
   const std::string& details_json() const { return details_json_; }
 
+  // For a write whose outcome is unknown: the fields of the SDK's LateAttempts.
+  Error WithLateAttempts(uint64_t limit_ms, std::chrono::milliseconds time_left) && {
+    late_limit_ms_ = limit_ms;
+    late_time_left_ = time_left;
+    return std::move(*this);
+  }
+  uint64_t late_limit_ms() const { return late_limit_ms_; }
+  std::chrono::milliseconds late_time_left() const { return late_time_left_; }
+
  private:
   Kind kind_;
   std::string message_;
   std::string details_json_;
+  uint64_t late_limit_ms_ = 0;
+  std::chrono::milliseconds late_time_left_{0};
 };
 
 template <typename... Parts>

@@ -11,8 +11,7 @@ namespace {
 constexpr uint32_t kMendedRows = 128;  // as many items may be in memory at once
 
 Task<absl::StatusOr<ScanPage>> NextRows(Cluster& cluster, std::string keyspace, std::string cursor) {
-  return ScanKeys(cluster, {.keyspace = std::move(keyspace), .page_rows = kMendedRows, .settled = true},
-                  std::move(cursor));
+  return ScanKeys(cluster, {.keyspace = std::move(keyspace), .page_rows = kMendedRows}, std::move(cursor));
 }
 
 struct Findings {

@@ -82,7 +82,7 @@ Task<std::vector<FoundSlot>> ShardReader::Fetch(uint64_t first, uint64_t count) 
   last.number =
       std::min({first + count - 1, last_slot(), first - first % kSlotsPerBlock + kSlotsPerBlock - 1});
   const RangeOptions range = {
-      .keyspace = kStreamsKeyspace, .from = SlotKeyOf(next), .to = SlotKeyOf(last) + '\0', .settled = true};
+      .keyspace = kStreamsKeyspace, .from = SlotKeyOf(next), .to = SlotKeyOf(last) + '\0'};
   ScanPage page;
   do {
     page = OrThrow(co_await RangeOfKeys(tables_.cluster, range, page.next_cursor));

@@ -50,6 +50,8 @@ class Transaction {
       : tables_(tables),
         seat_(seat),
         is_get_(request.is_get),
+        caller_(request.caller),
+        guards_token_(!request.token.empty() && !is_get_),
         discard_results_(std::move(request.discard_results)) {
     record().owner.token = request.token.empty() ? RandomOwnerId(cluster_.random)
                                                  : Sha256(request.token).substr(0, LockOwner::kBytes);
@@ -71,6 +73,8 @@ class Transaction {
   }
 
   Task<TransactionEnd> Run() {
+    for (size_t i = 0; i < items_.size() && !is_get_; ++i)
+      co_await tables_.writer.AwaitAbandoned(items_[i].place(), caller_);
     Turns& turns = seat_.admission().turns();
     if (const Turns::Standing standing = turns.TryToTake(uses_); standing != Turns::Standing::kTaken) {
       bool has_turn = false;
@@ -116,7 +120,10 @@ class Transaction {
           if (failure && !IsConflict(failure) && !Cancels(failure)) throw Error(*failure);
         }
         end.reasons = std::move(failures_);
-        if (is_late || std::ranges::any_of(end.reasons, Cancels)) co_return end;
+        if (is_late || was_cancelled_ || std::ranges::any_of(end.reasons, Cancels)) {
+          const bool is_final = co_await RetireToken();
+          if (is_final) co_return end;
+        }
       }
       if (is_late)
         throw Error(is_get_ ? Error::Kind::kUnavailable : Error::Kind::kInternal,
@@ -126,6 +133,20 @@ class Transaction {
       ChooseReadLocks(is_first);
     }
   }
+
+  // An earlier copy of this request may be delayed in the network. It must not commit after this one was
+  // reported as cancelled, so the token gets a finished record with another hash. Returns false if another
+  // request has the token now, or if the outcome is unknown.
+  Task<bool> RetireToken() {
+    if (!guards_token_) co_return true;
+    FoundRecord retired = {record()};
+    retired.record.owner.attempt = RandomOwnerId(cluster_.random);  // No lock may count as committed.
+    retired.record.request_hash = HashOfCancelled();
+    const Written put = co_await PutRecord(cluster_, retired, State::kFinished);
+    if (!put.ok() && !put.outbid() && !put.unknown()) throw ErrorOf(put.status);
+    co_return put.ok();
+  }
+  std::string HashOfCancelled() { return Sha256(record().request_hash); }
 
   // Read locks hold up writers and disturb other readers, so a transaction takes as few as will do. A get
   // tries twice without any, because one write should not turn all readers of its item into lockers.
@@ -174,6 +195,13 @@ class Transaction {
 
     const std::optional<FoundRecord> other = co_await ReadRecord(cluster_, record().owner);
     if (!other) co_return false;
+    if (other->record.request_hash == HashOfCancelled()) {
+      // The client needs reasons, so the next attempt runs under a token of its own, but does not commit.
+      was_cancelled_ = true;
+      guards_token_ = false;
+      record().owner.token = RandomOwnerId(cluster_.random);
+      co_return false;
+    }
     if (other->record.request_hash != record().request_hash)
       throw Error(Error::Kind::kTokenMismatch,
                   "another request has used this ClientRequestToken within ten minutes; nothing was changed. "
@@ -246,7 +274,17 @@ class Transaction {
     }
   }
 
+  // If the caller is still there, its next write comes after this transaction's place in the serial order.
   Task<> Commit() {
+    if (caller_.HasLeft()) {
+      failures_.front() = CallerHasLeft(cluster_);
+    } else if (was_cancelled_) {
+      failures_.front() =
+          Error(Error::Kind::kConflict,
+                "a transaction with this ClientRequestToken was cancelled within ten minutes, so "
+                "this one is too. Send it again with a new token");
+    }
+    if (has_failed()) co_return;
     const Written put = co_await PutRecord(cluster_, own_, State::kCommitted, deadline_ms_);
     if (put.unknown()) throw ErrorOf(put.status, /*may_have_written=*/true);
     if (put.ok()) {
@@ -275,6 +313,9 @@ class Transaction {
   Cluster& cluster_ = tables_.cluster;
   const Seat seat_;
   const bool is_get_;
+  const gateway::Caller caller_;
+  bool guards_token_;  // Another request may have the same token, and nothing keeps it from committing yet.
+  bool was_cancelled_ = false;  // by an earlier request with this token
   const std::function<void()> discard_results_;
   const Instant insists_at_ = cluster_.now() + kInsistAfter;
   Instant give_up_at_ = cluster_.now() + kPatience;

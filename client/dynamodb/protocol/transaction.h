@@ -18,6 +18,7 @@ struct TransactionRequest {
   std::string hash = {};            // of all that a repeated request must have the same
   // Called when the calls of `apply` so far no longer count, so that their results can be freed.
   std::function<void()> discard_results = nullptr;
+  gateway::Caller caller = {};  // The transaction does not commit once it has left.
 };
 
 struct TransactionEnd {

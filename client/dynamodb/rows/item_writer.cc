@@ -16,6 +16,8 @@
 namespace gyre::dynamodb {
 namespace {
 
+using gateway::WriteOrder;
+
 // Each change copies the item, on a thread that has other answers to deliver.
 constexpr size_t kRoundBytesMax = 8 << 20;
 
@@ -75,6 +77,7 @@ class ItemWriter::Queue {
     TakeArrivals();
     std::optional<Replacement> plan = ApplyAll(place, found);
     if (!plan) co_return;
+    plan->timestamp_floor_ms = std::ranges::max_element(line_, {}, &Waiting::floor_ms)->floor_ms;
     const auto replace =
         std::ranges::any_of(Sharing(), &Waiting::met_transaction) ? ReserveAndReplace : Replace;
     const Replaced replaced = co_await replace(cluster_, place, found, *std::move(plan));
@@ -135,14 +138,62 @@ class ItemWriter::Queue {
   size_t served_ = 0;  // so many of `line_` are answered when this round ends
 };
 
+// The cluster's functions may be set later.
+ItemWriter::ItemWriter(Cluster& cluster, Catalog& catalog)
+    : cluster_(cluster),
+      catalog_(catalog),
+      order_([&cluster] { return cluster.now(); },
+             [&cluster](auto time, auto task) { cluster.after(time, std::move(task)); }) {}
+
+void ItemWriter::TakeTurn(const Table& table, const std::string& row_key, gateway::Caller caller,
+                          WriteOrder::Start start) {
+  order_.Begin({.key = std::hash<std::string>()(table.id + row_key), .caller = caller},
+               cluster_.now() + kPatience, std::move(start));
+}
+
+Failure ItemWriter::RefusalOf(const WriteOrder::Turn& turn) {
+  if (turn.verdict == WriteOrder::Verdict::kSend) return std::nullopt;
+  if (turn.verdict == WriteOrder::Verdict::kCallerHasLeft) return CallerHasLeft(cluster_);
+  return Error(
+      Error::Kind::kThrottled,
+      "earlier writes of this item are still under way; nothing was changed. Send the request again");
+}
+
 void ItemWriter::Submit(ItemChange change) {
+  if (change.caller.socket < 0) return Start(std::move(change), /*floor_ms=*/0);
+  const auto held = std::make_shared<ItemChange>(std::move(change));
+  TakeTurn(*held->table, held->row_key, held->caller, [this, held](const WriteOrder::Turn& turn) {
+    if (Failure refusal = RefusalOf(turn)) return held->done(std::move(refusal));
+    held->done = [this, turn, done = std::move(held->done)](Failure failure) {
+      if (failure && failure->kind() == Error::Kind::kInternal) {
+        order_.End(turn, WriteOrder::Outcome::kUnknown,
+                   {failure->late_limit_ms(), failure->late_time_left()});
+      } else {
+        order_.End(turn, failure ? WriteOrder::Outcome::kRefused : WriteOrder::Outcome::kApplied);
+      }
+      done(std::move(failure));
+    };
+    Start(std::move(*held), turn.floor_ms);
+  });
+}
+
+Task<> ItemWriter::AwaitAbandoned(const ItemPlace& place, gateway::Caller caller) {
+  if (caller.socket < 0) co_return;
+  Awaited<WriteOrder::Turn> started;
+  TakeTurn(*place.table, place.row_key, caller, started.Callback());
+  const WriteOrder::Turn turn = co_await started;
+  if (const Failure refusal = RefusalOf(turn)) throw Error(*refusal);
+  order_.End(turn, WriteOrder::Outcome::kRefused);
+}
+
+void ItemWriter::Start(ItemChange change, uint64_t floor_ms) {
   // A blind write joins a queue that exists, because it would only spoil that queue's put.
   if (change.is_blind && change.table->indexes.empty() && !change.table->stream &&
       !HasQueue(QueueNameOf(change))) {
-    Spawn(Overwrite(cluster_, {change.table, std::move(change.row_key)}, change.apply(nullptr)),
+    Spawn(Overwrite(cluster_, {change.table, std::move(change.row_key)}, change.apply(nullptr), floor_ms),
           std::move(change.done));
   } else {
-    Enqueue({std::move(change), cluster_.now() + kPatience});
+    Enqueue({std::move(change), cluster_.now() + kPatience, floor_ms});
   }
 }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/dynamodb/rows/locks.h"
+#include "client/gateway/write_order.h"
 
 namespace gyre::dynamodb {
 
@@ -33,14 +34,18 @@ struct ItemChange {
   // The row is also written if only its expiry, its tags or its format are not what the description asks.
   // Such a change needs no `apply`.
   bool mends = false;
+  gateway::Caller caller = {};  // If it has left, the change is dropped (gateway/write_order.h).
 };
 
 class ItemWriter {
  public:
   // Both outlive this, and this outlives its calls to the cluster.
-  ItemWriter(Cluster& cluster, Catalog& catalog) : cluster_(cluster), catalog_(catalog) {}
+  ItemWriter(Cluster& cluster, Catalog& catalog);
 
   void Submit(ItemChange change);
+  // Ends once no abandoned change of the item can undo a later write. Throws Error if that takes too long, or
+  // if `caller` has left.
+  Task<> AwaitAbandoned(const ItemPlace& place, gateway::Caller caller);
 
   // Runs `work` between two rounds of that item, so that this front's own writes cannot outbid it. Throws
   // what `work` throws, or ItemIsBusy if its turn does not come in time. REQUIRES: `work` waits for no
@@ -51,6 +56,7 @@ class ItemWriter {
   struct Waiting {
     ItemChange change;
     Instant give_up_at;
+    uint64_t floor_ms = 0;    // InternalWrite::timestamp_floor_ms
     Task<>* work = nullptr;   // of InTurn, in the place of `change.apply`
     bool goes_alone = false;  // it shares its round with no other
     bool met_transaction = false;
@@ -65,6 +71,10 @@ class ItemWriter {
   };
   class Queue;
 
+  void TakeTurn(const Table& table, const std::string& row_key, gateway::Caller caller,
+                gateway::WriteOrder::Start start);
+  Failure RefusalOf(const gateway::WriteOrder::Turn& turn);
+  void Start(ItemChange change, uint64_t floor_ms);
   void Enqueue(Waiting waiting);
   Task<> Serve(std::string name);
   Task<> WaitOutside(LockOwner owner, Line line);
@@ -73,6 +83,7 @@ class ItemWriter {
 
   Cluster& cluster_;
   Catalog& catalog_;
+  gateway::WriteOrder order_;
   std::array<Shard, 16> shards_;
 };
 

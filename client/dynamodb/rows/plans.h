@@ -15,6 +15,7 @@ struct Replacement {
   EntryChanges entries = {};
   std::optional<Slot> slot = {};
   bool beyond_partition_limit = false;  // it adds no item, so no limit may refuse it
+  uint64_t timestamp_floor_ms = 0;      // See InternalWrite.
 };
 
 // The changes of one item that share a put.

@@ -24,6 +24,8 @@ Task<Written> PutRow(Cluster& cluster, const ItemPlace& place, const Replacement
   PutOptions options = {.keyspace = place.table->keyspace(),
                         .if_version = if_version,
                         .not_after_ms = place.table->write_deadline_ms()};
+  const InternalWrite internal = {.beyond_partition_limit = plan.beyond_partition_limit,
+                                  .timestamp_floor_ms = plan.timestamp_floor_ms};
   if (row.lock) {
     options.expires_at_ms = 0;  // or it would take a committed item with it
   } else if (!row.item.empty()) {
@@ -31,10 +33,9 @@ Task<Written> PutRow(Cluster& cluster, const ItemPlace& place, const Replacement
   } else if (place.table->keeps_rows()) {
     options.ttl = row.slot ? std::chrono::milliseconds(kStubLifeMs) : kBriefStubLife;
   } else {
-    return WriteKey(cluster, place.row_key, std::nullopt, std::move(options));
+    return WriteKey(cluster, place.row_key, std::nullopt, std::move(options), internal);
   }
-  return WriteKey(cluster, place.row_key, EncodeRow(row), std::move(options),
-                  {.beyond_partition_limit = plan.beyond_partition_limit});
+  return WriteKey(cluster, place.row_key, EncodeRow(row), std::move(options), internal);
 }
 
 // For the put of a slot or a lock. The cluster's own words would leave the client wondering why its item has
@@ -141,9 +142,10 @@ Task<Replaced> Replace(Cluster& cluster, const ItemPlace& place, const FoundRow&
   co_return replaced;
 }
 
-Task<> Overwrite(Cluster& cluster, ItemPlace place, std::optional<Item> item) {
+Task<> Overwrite(Cluster& cluster, ItemPlace place, std::optional<Item> item, uint64_t floor_ms) {
   Replacement plan;
   if (item) plan = {{.item = EncodeItem(*item, {})}, place.table->ExpiryOf(*item)};
+  plan.timestamp_floor_ms = floor_ms;
   item.reset();  // it may take a hundred times its bytes
   const Written put = co_await PutRow(cluster, place, plan, std::nullopt);
   if (!put.ok()) throw ErrorOf(put.status, /*may_have_written=*/true);
@@ -165,7 +167,7 @@ Task<bool> StaysAbsent(Cluster& cluster, const ItemPlace& place) {
 Task<> PutEntry(Cluster& cluster, const IndexEntry& entry, const std::string& row_key, uint64_t expires_at_ms,
                 bool beyond_partition_limit) {
   const PutOptions options = {.keyspace = entry.keyspace, .expires_at_ms = ExpiryOfEntry(expires_at_ms)};
-  const InternalPut internal = {.beyond_partition_limit = beyond_partition_limit};
+  const InternalWrite internal = {.beyond_partition_limit = beyond_partition_limit};
   const Written put = co_await WriteKey(cluster, entry.key, row_key, options, internal);
   if (!put.ok()) throw ErrorOf(put.status);
 }

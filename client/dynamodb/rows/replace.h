@@ -30,7 +30,7 @@ Task<Replaced> Replace(Cluster& cluster, const ItemPlace& place, const FoundRow&
 
 // Puts or deletes without a read, also over a lock. Throws the same. REQUIRES: the table has no index and no
 // stream.
-Task<> Overwrite(Cluster& cluster, ItemPlace place, std::optional<Item> item);
+Task<> Overwrite(Cluster& cluster, ItemPlace place, std::optional<Item> item, uint64_t floor_ms);
 
 // Gives an absent item a row, and so a version, for a minute. It is outbid if there is a row. A full
 // partition refuses it, because a new item could otherwise pass the limit by replacing the stub.

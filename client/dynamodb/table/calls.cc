@@ -6,7 +6,7 @@
 namespace gyre::dynamodb {
 
 Task<Written> WriteKey(Cluster& cluster, std::string key, std::optional<std::string> value,
-                       PutOptions options, InternalPut internal) {
+                       PutOptions options, InternalWrite internal) {
   Awaited<Written> written;
   const auto take = [done = written.Callback()](const auto& result) {
     done({result.status(), result.ok() ? result->version : 0});
@@ -14,11 +14,11 @@ Task<Written> WriteKey(Cluster& cluster, std::string key, std::optional<std::str
   if (value) {
     internal.Start(cluster.client, std::move(key), *std::move(value), options, take);
   } else {
-    cluster.client.AsyncDelete(std::move(key),
-                               {.keyspace = std::move(options.keyspace),
-                                .if_version = options.if_version,
-                                .not_after_ms = options.not_after_ms},
-                               take);
+    internal.StartDelete(cluster.client, std::move(key),
+                         {.keyspace = std::move(options.keyspace),
+                          .if_version = options.if_version,
+                          .not_after_ms = options.not_after_ms},
+                         take);
   }
   co_return co_await written;
 }

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 #include "client/dynamodb/table/cluster.h"
 
 namespace gyre::dynamodb {
@@ -22,7 +22,7 @@ struct Written {
 
 // Puts `value`, or deletes the key if there is none.
 Task<Written> WriteKey(Cluster& cluster, std::string key, std::optional<std::string> value,
-                       PutOptions options, InternalPut internal = {});
+                       PutOptions options, InternalWrite internal = {});
 Task<GetResult> GetKey(Cluster& cluster, std::string keyspace, std::string key);
 // One page each.
 Task<absl::StatusOr<ScanPage>> ScanKeys(Cluster& cluster, ScanOptions options, std::string cursor);

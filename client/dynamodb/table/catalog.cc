@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "client/calls/internal_put.h"
+#include "client/calls/internal_write.h"
 #include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
@@ -131,8 +131,7 @@ std::optional<Table> Catalog::Read(const std::string& name, Use use) {
 std::vector<std::string> Catalog::Names() {
   std::vector<std::string> names;
   const absl::Status status = cluster_.client.Range(
-      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition, .keys_only = true, .settled = true},
-      [&](const ScanRow& row) {
+      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition, .keys_only = true}, [&](const ScanRow& row) {
         names.push_back(row.key.substr(sizeof(kTablesPartition) - 1));
         return true;
       });
@@ -143,7 +142,7 @@ std::vector<std::string> Catalog::Names() {
 std::vector<Table> Catalog::Glance() {
   std::vector<Table> tables;
   const absl::Status status = cluster_.client.Range(
-      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition, .settled = true}, [&](const ScanRow& row) {
+      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition}, [&](const ScanRow& row) {
         Caught([&] { tables.push_back(DecodeTable(row.values.front().bytes)); });
         return true;
       });
@@ -163,7 +162,8 @@ std::optional<Table> Catalog::Change(const std::string& name,
     std::string encoded = table ? EncodeTable(*table) : "";
     if (encoded == (row.found() ? row.values.front().bytes : "")) return table;
     // These changes must work on full disks, because they are how a user frees space.
-    const InternalPut internal = {.counts_as_delete = was_deleting || (table && table->deletes_something())};
+    const InternalWrite internal = {.counts_as_delete =
+                                        was_deleting || (table && table->deletes_something())};
     const PutOptions put = {.keyspace = kCatalogKeyspace, .if_version = row.version()};
     const absl::Status status =
         table ? internal.Run(cluster_.client, key, std::move(encoded), put).status()

@@ -5,13 +5,24 @@
 #include <mutex>
 #include <utility>
 
+#include "client/calls/internal_write.h"
+#include "client/gateway/caller.h"
+
 namespace gyre::dynamodb {
+
+Error CallerHasLeft(Cluster& cluster) {
+  ++cluster.counts->abandoned_writes;
+  return {Error::Kind::kUnavailable, gateway::kCallerHasLeft};
+}
 
 Error ErrorOf(const absl::Status& status, bool may_have_written) {
   using enum Error::Kind;
   const std::string said = " The cause: " + std::string(status.message());
-  if (may_have_written && OutcomeUnknown(status))
-    return {kInternal, "The write may or may not have happened." + said};
+  if (may_have_written && OutcomeUnknown(status)) {
+    const LateAttempts late = LateAttemptsOf(status);
+    return Error(kInternal, "The write may or may not have happened." + said)
+        .WithLateAttempts(late.limit_ms, late.time_left);
+  }
   switch (ReasonOf(status)) {
     case Reason::kNoSuchKeyspace:
       // The node's advice is to create the keyspace, which would not bring its rows back.

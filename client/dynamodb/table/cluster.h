@@ -21,6 +21,7 @@ namespace gyre::dynamodb {
 // For the metrics, which say what each counts.
 struct Counts {
   std::atomic<uint64_t> write_conflicts = 0;
+  std::atomic<uint64_t> abandoned_writes = 0;
   std::atomic<uint64_t> transaction_attempts = 0;
   std::atomic<uint64_t> transactions_recovered = 0;
   std::atomic<uint64_t> stream_records = 0;
@@ -52,6 +53,9 @@ struct Cluster {
 // What a client is told of a call to the cluster that has failed. `may_have_written`: it was the write of an
 // item or of a description.
 Error ErrorOf(const absl::Status& status, bool may_have_written = false);
+
+// Counts a write whose client has disconnected, and returns its error.
+Error CallerHasLeft(Cluster& cluster);
 
 // Creates the keyspace unless it exists. With regions it gets the catalog's copies in place of `n`, because
 // transactions make a table no safer than the catalog. Blocks, and throws Error.

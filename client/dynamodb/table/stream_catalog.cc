@@ -40,8 +40,7 @@ Task<> LeaveOutFreshSlots(Cluster& cluster, const Stream& stream, uint8_t shard,
     const RangeOptions range = {.keyspace = kStreamsKeyspace,
                                 .from = SlotKeyOf(first),
                                 .to = SlotKeyOf(next) + '\0',
-                                .reverse = true,
-                                .settled = true};
+                                .reverse = true};
     const ScanPage page = OrThrow(co_await RangeOfKeys(cluster, range, ""));
     if (page.rows.empty() && pages > 0) co_return;  // these have expired
     for (auto row = page.rows.begin(); row != page.rows.end() && next.number >= first.number; --next.number) {
@@ -87,7 +86,7 @@ Task<GetResult> StreamCatalog::Get(const std::string& id) {
 
 Task<> StreamCatalog::Put(const Stream& stream, uint64_t if_version) {
   const PutOptions options = {.keyspace = kCatalogKeyspace, .if_version = if_version};
-  const InternalPut internal = {.counts_as_delete = stream.closes_at_ms != 0};
+  const InternalWrite internal = {.counts_as_delete = stream.closes_at_ms != 0};
   const Written put =
       co_await WriteKey(cluster_, kStreamsPartition + stream.id, EncodeStream(stream), options, internal);
   if (!put.ok() && !put.outbid()) throw ErrorOf(put.status);
@@ -210,8 +209,8 @@ void StreamCatalog::Remove(const Stream& stream) {
 
 std::vector<Stream> StreamCatalog::Glance() {
   std::vector<Stream> streams;
-  for (const absl::StatusOr<ScanRow>& row : cluster_.client.Rows(
-           RangeOptions{.keyspace = kCatalogKeyspace, .prefix = kStreamsPartition, .settled = true})) {
+  for (const absl::StatusOr<ScanRow>& row :
+       cluster_.client.Rows(RangeOptions{.keyspace = kCatalogKeyspace, .prefix = kStreamsPartition})) {
     if (!row.ok()) throw ErrorOf(row.status());
     Caught([&] { streams.push_back(DecodeStream(row->values.front().bytes)); });
   }

@@ -195,8 +195,7 @@ class GYRE_EXPORT Client {
   /// again, until the timeout; then ABORTED. So `resolve` must not carry results over from an earlier call.
   absl::Status Update(std::string key, const Resolver& resolve, const UpdateOptions& options = {});
   /// Keeps a copy of some keys fresh: calls `take` with each of them, and again with its latest state when it
-  /// has changed. Steps in between may be left out, and expiry makes no event. docs/using/watching.md has
-  /// more.
+  /// has changed or expired. Steps in between may be left out. docs/using/watching.md has more.
   ///
   /// It runs until `take` returns false (OK), or until `stop` (CANCELLED). `take` runs on the calling thread,
   /// and may block and make other calls. Once a node has answered, the watch outlasts every outage, and sends
@@ -267,7 +266,7 @@ class GYRE_EXPORT Client {
   static void Together(const std::function<void()>& start_calls);
 
  private:
-  friend struct InternalPut;
+  friend struct InternalWrite;
   friend class Lock;
   friend class WatchedMap;
   struct Handle;  ///< shuts the connection down when the last client goes

@@ -93,7 +93,7 @@ struct ScanRequest {
     bool reverse = false;
   };
   std::optional<Range> range = {};
-  bool mark_unsettled = false;  ///< a row that may not be committed comes without values, to be read again
+  bool settled = true;  ///< see ScanOptions::settled
   std::string after_key = {};
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;

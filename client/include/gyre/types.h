@@ -87,8 +87,9 @@ struct PutOptions {
   /// If the condition does not hold, ValueFound(status) returns the key's current value. Needs the permission
   /// to read.
   bool tell_value_found = false;
-  /// A deadline for the write, in linearizable keyspaces: the put is ABORTED, with Reason::kTooLate, if the
-  /// cluster's time is past this. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
+  /// No write begins after its timeout. This is a further deadline, for a program that may pause between a
+  /// read and this put. In a linearizable keyspace, the put is ABORTED with Reason::kTooLate if the cluster's
+  /// time is past it. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
   uint64_t not_after_ms = 0;
 };
 /// One key of Client::PutMany.
@@ -143,10 +144,10 @@ struct ScanOptions {
   /// Cancels the call, even while it waits for a page. An asynchronous call checks the token only when it
   /// starts.
   std::stop_token stop = {};
-  /// In a linearizable keyspace a page may show a write that is in flight and never commits. With this option
-  /// each such key is read again by a get, so every row is committed. It needs the permission to read, and a
-  /// page may take two timeouts.
-  bool settled = false;
+  /// In a linearizable keyspace, every row is committed, because the cluster rereads the keys on which the
+  /// replicas disagree. If this is false, or `r` is below a majority, a page may show a write that is in
+  /// flight and never commits.
+  bool settled = true;
   /// Starts the scan after this key's position in token order. The key need not exist. `after_key`,
   /// `first_token` and `last_token` need a prefix that names no partition.
   std::string after_key = {};
@@ -171,7 +172,7 @@ struct RangeOptions {
   /// Cancels the call, even while it waits for a page. An asynchronous call checks the token only when it
   /// starts.
   std::stop_token stop = {};
-  bool settled = false;  ///< see ScanOptions::settled
+  bool settled = true;  ///< see ScanOptions::settled
 };
 /// Options for Client::Update.
 struct UpdateOptions {

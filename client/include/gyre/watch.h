@@ -38,7 +38,7 @@ struct WatchEvent {
   };
   Kind kind = Kind::kKey;
   std::string key = {};  ///< set for kKey
-  GetResult state = {};  ///< set for kKey; it has no values if the key was deleted
+  GetResult state = {};  ///< set for kKey; it has no values if the key was deleted or has expired
 };
 
 }  // namespace sdk_v1

@@ -35,6 +35,7 @@ struct AttemptHistory {
   // The highest limit of the attempts whose outcome is unknown.
   uint64_t floor_ms = 0;
   TimePoint floor_at;
+  uint64_t given_floor_ms = 0;  // InternalWrite::timestamp_floor_ms
 
   // Attempts that were refused for their limit, and the timestamp that the last would have needed.
   int refusals = 0;

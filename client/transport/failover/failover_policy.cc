@@ -35,14 +35,10 @@ FailoverPolicy::Duration FailoverPolicy::PingPatience(const Outstanding::Entry& 
 // How long the coordinator has to give this attempt its timestamp.
 FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entry& call,
                                                          TimePoint now) const {
-  // A write with a context does harm only once tombstones have been collected, so clock skew need not refuse
-  // it. gyre-http keeps a key blocked for this margin (kContextGrace).
-  constexpr Duration kClockMargin = std::chrono::seconds(4);
   constexpr int kDoublingsMax = 8;
   const Duration left = std::max(call.last - now, Duration{});
   const RetrySafety safety = call.history->safety;
-  if (safety == RetrySafety::kSafe) return left + kClockMargin;
-  if (!IsRepeatable(safety)) return left;
+  if (safety == RetrySafety::kSafe || !IsRepeatable(safety)) return left;
   const Duration least = std::min<Duration>(left / 3, AttemptHistory::kPlainWindow);
   Duration window = std::max({least, std::min(left / 2, TransferTimeOf(calls_.sent_bytes())),
                               2 * statistics_.write_latency.value()});
@@ -91,10 +87,10 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
   history.statistics = &statistics_;
   history.safety = RetrySafetyOf(call.exchange->request(), conditions);
   TimestampBounds bounds;
-  if (conditions.cluster_ms != 0 && conditions.keyspace != KeyspaceKind::kLinearizable) {
+  if (conditions.cluster_ms != 0) {
     const Duration window = TimestampWindow(call, now);
     const bool has_floor = now >= history.floor_at || history.safety == RetrySafety::kAboveLimit;
-    if (has_floor) bounds.floor_ms = history.floor_ms;
+    bounds.floor_ms = std::max(history.given_floor_ms, has_floor ? history.floor_ms : 0);
     bounds.limit_ms = std::max({conditions.cluster_ms, history.needed_ms, bounds.floor_ms}) +
                       static_cast<uint64_t>(window / milliseconds(1));
     history.limit_ms = bounds.limit_ms;

@@ -24,6 +24,8 @@ struct RegisterCommand {
   SumBounds bounds = {};
   std::optional<uint64_t> if_version;  // 0: if absent
   uint64_t not_after_ms = 0;           // 0: at any time
+  // It is not proposed after this time, or under a later ballot; 0: no limit.
+  uint64_t timestamp_limit_ms = 0;
   uint64_t version_above = 0;
   uint64_t expires_ms = 0;
   uint64_t ttl_ms = 0;        // instead: it counts from the ballot under which the write is first proposed

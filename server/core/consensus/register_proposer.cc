@@ -310,6 +310,19 @@ bool RegisterProposer::GoesOnWithoutTime(const Turn& turn, Round& round, bool va
   return false;
 }
 
+// This node may have been paused since it read these writes, and their callers may have given up.
+void RegisterProposer::DropLateWrites(Round& round, uint64_t timestamp_ms) {
+  std::erase_if(round.waiting, [&](const Waiting& waiting) {
+    const uint64_t limit_ms = waiting.command.timestamp_limit_ms;
+    if (limit_ms == 0 || timestamp_ms <= limit_ms) return false;
+    ended_.push_back({.id = waiting.id,
+                      .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
+                      .proposed = waiting.command.proposed_ms != 0,
+                      .needed_ms = timestamp_ms});
+    return true;
+  });
+}
+
 // What came during the prepare goes along: it takes effect with the accept, and that is still to be sent.
 // But a put waits for the next round unless the prepare has asked for its disk space.
 void RegisterProposer::Propose(const Turn& turn, Round& round) {
@@ -317,6 +330,8 @@ void RegisterProposer::Propose(const Turn& turn, Round& round) {
   assert(round.stage == Stage::kPreparing && round.tally.quorum.verdict() == Verdict::kMet);
   absl::StatusOr<std::optional<Register>> base = DecodeRegister(round.tally.highest);
   if (!base.ok()) return GiveUp(round, base.status());
+  DropLateWrites(round, std::max(NowMs(turn), MillisOfCounter(round.ballot)));
+  if (round.waiting.empty()) return Remove(round);
   if (FoundNothingToWrite(round)) {
     ++counters_.reads;
     return Conclude(turn, round, std::make_shared<const Register>());

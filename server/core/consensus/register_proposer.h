@@ -44,6 +44,7 @@ class RegisterProposer {
     std::shared_ptr<const Register> state;  // after the round; nullptr for a retry that needed none
     int acks = 0;
     std::optional<uint64_t> expires_ms = {};  // of the version that it made, if that is still known
+    uint64_t needed_ms = 0;  // If not 0, it has missed its timestamp limit, and would have needed this one.
   };
 
   // `next_op` names the rounds, too. All outlive this.
@@ -118,6 +119,7 @@ class RegisterProposer {
   void Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote);
   void CountRead(const Turn& turn, Round& round, int slot, const peer::Vote& vote);
   static bool FoundNothingToWrite(const Round& round);
+  void DropLateWrites(Round& round, uint64_t timestamp_ms);
   bool GoesOnWithoutTime(const Turn& turn, Round& round, bool value_expires);
   void Propose(const Turn& turn, Round& round);
   void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state);

@@ -10,13 +10,15 @@
 #include "server/core/coordinator/read_op.h"
 #include "server/core/coordinator/register_op.h"
 #include "server/core/coordinator/scan_op.h"
+#include "server/core/coordinator/settle_op.h"
 #include "server/core/coordinator/write_op.h"
 
 namespace gyre {
 namespace {
 
-constexpr size_t kLargestOpBytes = std::max({sizeof(WriteOp), sizeof(ReadOp), sizeof(ScanOp),
-                                             sizeof(PutPageOp), sizeof(RegisterOp), sizeof(ForwardOp)});
+constexpr size_t kLargestOpBytes =
+    std::max({sizeof(WriteOp), sizeof(ReadOp), sizeof(ScanOp), sizeof(SettleOp), sizeof(PutPageOp),
+              sizeof(RegisterOp), sizeof(ForwardOp)});
 
 }  // namespace
 
@@ -137,10 +139,13 @@ void Coordinator::Tick(const Turn& turn) {
 }
 
 void Coordinator::ReplyToEnded(const Turn& turn) {
-  if (!proposer_.has_ended()) return;
-  for (const RegisterProposer::Ended& ended : proposer_.TakeEnded()) {
-    assert(ops_.Find(ended.id) != nullptr);  // An operation that times out withdraws its command.
-    Dispatch(ended.id, &RegisterOp::OnCommandEnded, turn, ended);
+  while (proposer_.has_ended() || replies_.has_settled()) {
+    for (const RegisterProposer::Ended& ended : proposer_.TakeEnded()) {
+      assert(ops_.Find(ended.id) != nullptr);  // An operation that times out withdraws its command.
+      Dispatch(ended.id, &RegisterOp::OnCommandEnded, turn, ended);
+    }
+    for (ReplySender::Settled& row : replies_.TakeSettled())
+      Dispatch(row.op, &SettleOp::OnRowSettled, turn, row.place, std::move(row.result));
   }
 }
 

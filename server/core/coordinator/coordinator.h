@@ -59,7 +59,8 @@ class Coordinator {
 
   RegisterProposer& proposer() { return proposer_; }
   const RegisterProposer& proposer() const { return proposer_; }
-  // Replies to the linearizable calls that the proposer has finished. To be called after each input.
+  // Replies to the linearizable calls that have finished, or passes their results to a SettleOp. To be called
+  // after each input.
   void ReplyToEnded(const Turn& turn);
 
   // Prefetches these operations into the CPU cache.

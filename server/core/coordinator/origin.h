@@ -8,7 +8,7 @@
 
 namespace gyre {
 
-// Who is told the result of a call: a client of this node, or the node that forwarded it.
+// Who is told the result of a call: a client of this node, the node that forwarded it, or another operation.
 struct Origin {
   Ticket ticket;
   NodeId forwarded_by;  // zero: a client of this node
@@ -17,7 +17,10 @@ struct Origin {
   std::optional<ReplicaCount::How> quorum;
   uint32_t keyspace = 0;  // once it is found
   Micros arrived;
-  OpId op = 0;               // what works on it here, once something does
+  OpId op = 0;  // what works on it here, once something does
+  // If not 0, the call is a get of this SettleOp, for the row at `place` of its page.
+  OpId settles_for = 0;
+  uint32_t place = 0;
   bool failed_over = false;  // It was first forwarded to a node that may still carry it out.
 
   // The region of the node that the client has asked. It decides which replicas count (ring/replication.h).

@@ -1,6 +1,7 @@
 // Calls in linearizable keyspaces: from the call to the proposer's command, and from its end to the reply.
 #include "server/core/coordinator/register_op.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
@@ -41,6 +42,13 @@ struct Setting {
   uint64_t now_ms = 0;
 };
 
+// The write's ballot is then above the floor, and so is that of every later write of the key. An abandoned
+// attempt whose limit is the floor can therefore get no ballot.
+uint64_t VersionOfFloor(uint64_t floor_ms, const Setting& in) {
+  if (floor_ms == 0) return 0;
+  return FirstVersionOf(CounterOfMillis(std::min(floor_ms, in.now_ms + in.limits.drift_ms) + 1));
+}
+
 absl::StatusOr<RegisterCommand> CommandOf(const GetCall& get, const Setting& in) {
   if (absl::Status status = CheckKey(get.key); !status.ok()) return status;
   if (absl::Status status = CheckMajority(in.keyspace, get.r); !status.ok()) return status;
@@ -55,6 +63,8 @@ absl::StatusOr<RegisterCommand> CommandOf(const DeleteCall& del, const Setting& 
   return RegisterCommand{.kind = RegisterCommand::Kind::kDelete,
                          .if_version = *condition,
                          .not_after_ms = del.not_after_ms,
+                         .timestamp_limit_ms = del.timestamp_limit_ms,
+                         .version_above = VersionOfFloor(del.timestamp_floor_ms, in),
                          .id = del.write_id,
                          .stamp_ms = del.stamp_ms,
                          .retry = del.retry};
@@ -74,19 +84,21 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
   const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(put, in.keyspace);
   if (!condition.ok()) return condition.status();
   const Expiry expiry = ExpiryOf(put, in.keyspace);
-  return RegisterCommand{.kind = put.delta ? RegisterCommand::Kind::kAdd : RegisterCommand::Kind::kPut,
-                         .delta = put.delta.value_or(0),
-                         .bounds = put.bounds,
-                         .if_version = *condition,
-                         .not_after_ms = put.not_after_ms,
-                         .version_above = put.version_above,
-                         .expires_ms = expiry.at_ms,
-                         .ttl_ms = expiry.ttl_ms,
-                         .keeps_expiry = put.delta.has_value() || put.keep_expiry,
-                         .counts_as_delete = put.counts_as_delete,
-                         .id = put.write_id,
-                         .stamp_ms = put.stamp_ms,
-                         .retry = put.retry};
+  return RegisterCommand{
+      .kind = put.delta ? RegisterCommand::Kind::kAdd : RegisterCommand::Kind::kPut,
+      .delta = put.delta.value_or(0),
+      .bounds = put.bounds,
+      .if_version = *condition,
+      .not_after_ms = put.not_after_ms,
+      .timestamp_limit_ms = put.timestamp_limit_ms,
+      .version_above = std::max(put.version_above, VersionOfFloor(put.timestamp_floor_ms, in)),
+      .expires_ms = expiry.at_ms,
+      .ttl_ms = expiry.ttl_ms,
+      .keeps_expiry = put.delta.has_value() || put.keep_expiry,
+      .counts_as_delete = put.counts_as_delete,
+      .id = put.write_id,
+      .stamp_ms = put.stamp_ms,
+      .retry = put.retry};
 }
 
 GetResult ResultOfGet(const Register& state, uint32_t keyspace, const std::string& key) {
@@ -212,7 +224,9 @@ void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended&
   const Operation operation = origin().operation;
   const WriteOutcome& outcome = ended.outcome;
   CallResult reply = {.status = StatusOf(outcome, operation)};
-  if (!ended.status.ok()) {
+  if (ended.needed_ms != 0 && !ended.proposed) {
+    reply = {.status = AttemptTooLate(request_.majority), .refusal = KeyRefusal{.stamp_ms = ended.needed_ms}};
+  } else if (!ended.status.ok()) {
     const std::string why(ended.status.message());
     const char* const effect =
         request_.is_retry ? "; an earlier attempt may have taken effect" : "; nothing was changed";

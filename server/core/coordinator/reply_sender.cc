@@ -27,7 +27,9 @@ bool LeavesFirstAttemptOpen(const Origin& origin, const CallResult& result) {
 
 }  // namespace
 
-void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& result, const CallOp* op) const {
+void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& result, const CallOp* op) {
+  if (origin.settles_for != 0)
+    return settled_.push_back({origin.settles_for, origin.place, std::move(result)});
   if (LeavesFirstAttemptOpen(origin, result)) {
     result = {.status =
                   OutcomeUnknown("the key's first replica did not answer, and a second attempt failed (" +

@@ -8,6 +8,7 @@
 #include "server/core/coordinator/call_checks.h"
 #include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/scan_plan.h"
+#include "server/core/coordinator/settle_op.h"
 #include "server/core/coordinator/sloppy_quorum.h"
 
 namespace gyre {
@@ -30,6 +31,10 @@ uint32_t NextSkipBytes(const peer::FetchPage& last) {
   return last.bytes_max < peer::FetchPage::kBytesMax ? 4 * last.bytes_max : 0;
 }
 
+bool HasUnsettledRows(ScanPage& page) {
+  return std::ranges::any_of(page.result().rows, [](const ScanRow& row) { return row.values.empty(); });
+}
+
 }  // namespace
 
 void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Micros deadline,
@@ -37,8 +42,6 @@ void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call,
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return env.replies.Fail(turn, origin, found.status());
   origin.keyspace = (*found)->id;
-  if (absl::Status status = CheckMajority(**found, call.r); !status.ok())
-    return env.replies.Fail(turn, origin, std::move(status));
   ScanPage page(call, turn.now.steady, deadline);
   BeginBatch(turn, env, origin,
              {turn.view(), *found, std::move(call), deadline, std::move(page), HeldBytes(&env.answer_bytes)},
@@ -67,11 +70,12 @@ void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Prog
     }
     // Only the stored value of a linearizable key says whether the key exists.
     if (keyspace.linearizable()) plan->page.without_values = false;
-    plan->page.tells_contested = call.mark_unsettled && keyspace.linearizable();
+    const bool asks_minority = call.r && *need < Majority(plan->replicas.size());
+    plan->page.tells_contested = keyspace.linearizable() && !call.allow_unsettled && !asks_minority;
     call.cursor = plan->next_range;
     ranges.push_back({env.ops.NewId(), ScanMerge(plan->replicas, *need, std::move(plan->page)), call.cursor});
   } while (!call.cursor.empty() && ranges.size() < scan.page.NextRanges());
-  if (ranges.empty()) return env.replies.Send(turn, origin, {.result = std::move(scan.page.result())});
+  if (ranges.empty()) return SettleOp::Begin(turn, env, origin, std::move(scan));
 
   const OpId id = ranges.front().id;
   const Micros deadline = DeadlineOfBatch(scan);
@@ -156,6 +160,10 @@ absl::Status ScanOp::AddToPage(const Turn& turn, Range& range) {
 
 void ScanOp::SendPage(const Turn& turn) {
   assert(scan_.page.begun());
+  if (HasUnsettledRows(scan_.page)) {
+    EndWithoutReply();
+    return SettleOp::Begin(turn, env(), origin(), std::move(scan_));
+  }
   Reply(turn, {.result = std::move(scan_.page.result())});
   End();
 }

@@ -25,7 +25,7 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
     if (!record.ok()) return record.status();
     std::vector<ReadValue> values = TakeValues(*record, now_ms, call.keys_only);
     if (merged.unsettled.contains(row.row_key)) {
-      page.rows.push_back({.key = std::string(parts.key), .unsettled = true});
+      page.rows.push_back({.key = std::string(parts.key)});  // SettleOp reads its values.
     } else {
       if (values.empty()) continue;  // deleted or expired
       page.rows.push_back({std::string(parts.key), std::move(values),

@@ -13,14 +13,22 @@
 namespace gyre {
 namespace {
 
-bool CanStoreQuorum(const Turn& turn, const WriteRoute& route, bool is_delete) {
+// Whether enough nodes of the quorum group are up and `is_able`.
+bool HasQuorum(const Turn& turn, const WriteRoute& route, const auto& is_able) {
   int able = 0;
   for (int slot = 0; slot < route.replicas.size(); ++slot) {
     const NodeId node = route.replicas[slot];
-    if ((route.need.slots >> slot & 1) != 0 && turn.Up(node) && turn.conditions.CanStore(node, is_delete))
-      ++able;
+    if ((route.need.slots >> slot & 1) != 0 && turn.Up(node) && is_able(node)) ++able;
   }
   return able >= route.need.need;
+}
+
+bool CanStoreQuorum(const Turn& turn, const WriteRoute& route, bool is_delete) {
+  return HasQuorum(turn, route, [&](NodeId node) { return turn.conditions.CanStore(node, is_delete); });
+}
+
+bool IsQuorumRefused(const Turn& turn, const WriteRoute& route, bool is_delete) {
+  return !HasQuorum(turn, route, [&](NodeId node) { return !turn.conditions.Refuses(node, is_delete); });
 }
 
 }  // namespace
@@ -63,8 +71,9 @@ NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::str
   // If too many disks are full, a full coordinator is the better one. It refuses the write at once, whereas
   // another would leave the outcome unknown.
   const Conditions& conditions = turn.conditions;
-  const bool avoids_impaired =
-      may_yield && conditions.any_impaired() && CanStoreQuorum(turn, route, request.is_delete());
+  const bool minds_conditions = may_yield && conditions.any_impaired();
+  const bool avoids_impaired = minds_conditions && CanStoreQuorum(turn, route, request.is_delete());
+  const bool prefers_full = minds_conditions && IsQuorumRefused(turn, route, request.is_delete());
 
   // The most serious drawback comes first. Among equal nodes, the preference list decides.
   const auto drawbacks = [&](int slot) {
@@ -74,12 +83,13 @@ NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::str
     const bool is_fallback = static_cast<bool>(replicas.hint_for(slot));
     const bool still_fetching = readers && readers->SlotOf(node) < 0;
     const bool is_silent = needs_forwarding && env.silent_peers.IsSilent(turn, node);
-    const bool cannot_store = avoids_impaired && !conditions.CanStore(node, request.is_delete());
+    const bool wrong_disk = prefers_full ? !conditions.Refuses(node, request.is_delete())
+                                         : avoids_impaired && !conditions.CanStore(node, request.is_delete());
     const bool clock_is_off = !needs_forwarding && may_yield && env.clock_is_off;
     const bool in_other_region = turn.IsFar(node);
     // This ranks below forwarding, because a slow node would have to forward over the same slow link.
     const bool is_slow = avoids_impaired && conditions.IsSlowAmong(turn.layouts, node, replicas.ids());
-    return std::tuple(outside_quorum, is_fallback, still_fetching, is_silent, cannot_store, clock_is_off,
+    return std::tuple(outside_quorum, is_fallback, still_fetching, is_silent, wrong_disk, clock_is_off,
                       needs_forwarding, in_other_region, is_slow);
   };
   int best = -1;

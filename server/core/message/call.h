@@ -90,7 +90,7 @@ struct ScanCall {
     bool reverse = false;
   };
   std::optional<Range> range = {};  // set: it is the call Range
-  bool mark_unsettled = false;
+  bool allow_unsettled = false;
   // Of a scan of the ring.
   std::string after_key = {};
   uint64_t first_token = 0;
@@ -160,7 +160,6 @@ struct ScanRow {
   std::string key;
   std::vector<ReadValue> values;
   std::string context;
-  bool unsettled = false;
 };
 struct ScanResult {
   std::vector<ScanRow> rows;

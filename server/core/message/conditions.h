@@ -36,6 +36,10 @@ class Conditions {
   bool CanStore(NodeId node, bool is_delete) const {
     return DiskOf(node) <= (is_delete ? Disk::kRefusesPuts : Disk::kWorking);
   }
+  // Whether `node` refuses such a write at once. A stalled disk cannot store it either, but keeps it waiting.
+  bool Refuses(NodeId node, bool is_delete) const {
+    return !CanStore(node, is_delete) && DiskOf(node) != Disk::kStalled;
+  }
   // The longest round trip from `self` to a member of its region that distance can explain, or nullopt if
   // that is unknown.
   std::optional<Micros> UsualRoundTripMax(NodeId self) const;

@@ -65,16 +65,18 @@ absl::StatusOr<Call> ToScan(auto& request, ScanCall call) {
   call.limit = request.limit();
   call.keys_only = request.keys_only();
   call.r = *r;
-  call.mark_unsettled = request.mark_unsettled();
+  call.allow_unsettled = request.allow_unsettled();
   return call;
 }
 
-// By which a write is known again.
+// The fields by which a write is recognised and ordered.
 absl::Status ToAttempt(const auto& request, auto& call) {
   const absl::StatusOr<WriteId> write_id = ToWriteId(request.write_id());
   call.write_id = write_id.value_or(WriteId{});
   call.retry = request.retry();
   call.stamp_ms = request.stamp_ms();
+  call.timestamp_limit_ms = request.timestamp_limit_ms();
+  call.timestamp_floor_ms = request.timestamp_floor_ms();
   return write_id.status();
 }
 
@@ -82,6 +84,8 @@ void FromAttempt(const auto& call, auto& request) {
   request.set_write_id(FromWriteId(call.write_id));
   request.set_retry(call.retry);
   request.set_stamp_ms(call.stamp_ms);
+  request.set_timestamp_limit_ms(call.timestamp_limit_ms);
+  request.set_timestamp_floor_ms(call.timestamp_floor_ms);
 }
 
 // Only those of linearizable keys are forwarded.
@@ -190,9 +194,7 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .counts_as_delete = request.counts_as_delete(),
                   .else_expires_ms = request.else_expires_at_ms(),
                   .not_after_ms = request.not_after_ms(),
-                  .begun_ms = request.begun_ms(),
-                  .timestamp_limit_ms = request.timestamp_limit_ms(),
-                  .timestamp_floor_ms = request.timestamp_floor_ms()};
+                  .begun_ms = request.begun_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -234,9 +236,7 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
                      .w = *w,
                      .strict = request.strict(),
                      .tell_value_found = request.tell_value_found(),
-                     .not_after_ms = request.not_after_ms(),
-                     .timestamp_limit_ms = request.timestamp_limit_ms(),
-                     .timestamp_floor_ms = request.timestamp_floor_ms()};
+                     .not_after_ms = request.not_after_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -340,8 +340,6 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   request.set_tell_value_found(call.tell_value_found);
   request.set_else_expires_at_ms(call.else_expires_ms);
   request.set_not_after_ms(call.not_after_ms);
-  request.set_timestamp_limit_ms(call.timestamp_limit_ms);
-  request.set_timestamp_floor_ms(call.timestamp_floor_ms);
   request.set_begun_ms(call.begun_ms);
   request.set_counts_as_delete(call.counts_as_delete);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
@@ -357,8 +355,6 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   if (call.if_version) request.set_if_version(*call.if_version);
   request.set_tell_value_found(call.tell_value_found);
   request.set_not_after_ms(call.not_after_ms);
-  request.set_timestamp_limit_ms(call.timestamp_limit_ms);
-  request.set_timestamp_floor_ms(call.timestamp_floor_ms);
 }
 
 void FromCall(PutCall&& call, v1::AddRequest& request) {
@@ -423,7 +419,6 @@ void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply
     to.set_key(std::move(row.key));
     FromValues(std::move(row.values), *to.mutable_values());
     to.set_context(std::move(row.context));
-    to.set_unsettled(row.unsettled);
   }
   reply.set_next_cursor(std::move(result.next_cursor));
   reply.set_layout_epoch(layout_epoch);

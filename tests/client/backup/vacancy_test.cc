@@ -18,7 +18,8 @@ struct VacancyTest : testing::Test {
 };
 
 TEST_F(VacancyTest, AnEmptyKeyspaceIsLookedAtTenTimesASecond) {
-  mock->script = {{.reply = ScanPage{}}, {.reply = ScanPage{.rows = {{.key = "written meanwhile"}}}}};
+  mock->script = {{.reply = ScanPage{}},
+                  {.reply = ScanPage{.rows = {{.key = "written meanwhile", .values = {Value{}}}}}}};
   for (uint64_t token = 1; token <= 1000; ++token) ASSERT_TRUE(IsAbsent(token));
   EXPECT_EQ(mock->sent.size(), 1U);
   now += std::chrono::milliseconds(100);

@@ -1,6 +1,8 @@
 // Transactions as clients see them: their costs, reasons, tokens, limits and permissions.
 
 #include <absl/strings/str_join.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "client/dynamodb/item/outline.h"
 #include "tests/client/dynamodb/fronts.h"
@@ -145,6 +147,40 @@ TEST_F(DynamoDbTransactions, ATokenCountsOnceForTenMinutes) {
   EXPECT_EQ(Raised(1) + Raised(2), "{'Item':{'n':{'N':'1'}}}{'Item':{}}");
   memory.Advance(2min);
   EXPECT_EQ(Write(token + Listed({Raise(2)})), "{}");
+}
+
+TEST_F(DynamoDbTransactions, ACancelledOneDoesNotCommitWhenItArrivesAgain) {
+  const std::string actions = Listed({Raise(1), Check(4, "attribute_exists(id)")});
+  const auto reasons = [&] {
+    const json::value error =
+        ParseJson(b.Send("TransactWriteItems", "'ClientRequestToken':'once'," + actions).get().body);
+    const std::string message(error.at("Message").as_string());
+    return message.substr(message.find('['));
+  };
+  EXPECT_EQ(reasons(), "[None, ConditionalCheckFailed]");
+  EXPECT_EQ(reasons(), "[None, ConditionalCheckFailed]");
+  Paint(a, 4, "red");
+  memory.Advance(9min);
+  EXPECT_EQ(reasons(), "[TransactionConflict, None]");
+  EXPECT_EQ(Raised(1), "{'Item':{}}");
+  EXPECT_EQ(Write("'ClientRequestToken':'another'," + actions), "{}");
+}
+
+TEST_F(DynamoDbTransactions, OneWhoseClientLeavesBeforeTheCommitChangesNothing) {
+  int ends[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  a.caller = {ends[0]};
+  memory.Fail(Fault::kUnreachable, InMemory::kAlways, [&](const Request& request) {
+    if (std::holds_alternative<PutRequest>(request)) shutdown(ends[1], SHUT_RDWR);
+    return false;
+  });
+  EXPECT_EQ(Write(Listed({Raise(1), Raise(2)})), "ServiceUnavailable");
+  EXPECT_EQ(a.Ask("UpdateItem", add_one), "ServiceUnavailable");
+  EXPECT_EQ(a.Ask("DeleteTable"), "ServiceUnavailable");
+  memory.Mend();
+  EXPECT_EQ(Raised(1) + Raised(2), "{'Item':{}}{'Item':{}}");
+  EXPECT_EQ(a.cluster.counts->abandoned_writes, 3U);
+  for (const int end : ends) close(end);
 }
 
 TEST_F(DynamoDbTransactions, AGetAnswersInOrderAndCountsTwice) {

@@ -63,7 +63,7 @@ struct DynamoDbTables : ::testing::Test {
                                  Grants grants = Grants::Everything()) {
       const auto reply = std::make_shared<std::promise<WholeReply>>();
       api.Handle({operation, Requoted(Join("{", parameters, "}"), '\'', '"'),
-                  std::make_shared<Grants>(std::move(grants)), "host", policy},
+                  std::make_shared<Grants>(std::move(grants)), "host", policy, caller},
                  [reply](ApiReply given) { reply->set_value(WholeOf(std::move(given))); });
       return reply->get_future();
     }
@@ -74,6 +74,7 @@ struct DynamoDbTables : ::testing::Test {
 
     std::atomic<int64_t> paused = 0;  // microseconds; they pass at once, and only for this front
     Policy policy = {.stream_shards = 1};
+    gateway::Caller caller;
     Cluster cluster;
     Catalog catalog{cluster};
     ItemWriter writer{cluster, catalog};

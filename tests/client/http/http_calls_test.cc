@@ -1,4 +1,5 @@
 // The order and the deadlines of gyre-http's writes, over a connection that the test answers.
+#include <deque>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <map>
@@ -6,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/http/calls.h"
+#include "client/transport/failover/attempt_history.h"
 #include "gyre/connection.h"
 
 namespace gyre::http {
@@ -13,10 +15,10 @@ namespace {
 
 using std::chrono::milliseconds;
 using testing::ElementsAre;
+using testing::HasSubstr;
 using testing::IsEmpty;
 
-constexpr uint64_t kClusterMs = 1'000'000;
-constexpr milliseconds kDrift{500};
+constexpr uint64_t kLimitMs = 1'000'000;
 
 // One node. Time passes only when the test says so.
 struct HeldConnection final : Connection {
@@ -32,16 +34,8 @@ struct HeldConnection final : Connection {
   }
   uint64_t Random() override { return 1; }
   void Shutdown() override {}
-  uint64_t NodeTimeAt(TimePoint) override { return kClusterMs; }
-  uint64_t Stamp() override { return kClusterMs + 10'000; }  // This machine's clock is fast.
-  milliseconds ClockDrift() override { return kDrift; }
-  void AskRules(PeerId, const std::string& keyspace,
-                const std::function<void(absl::StatusOr<KeyspaceRules>)>& done) override {
-    done(KeyspaceRules{keyspace, conflict});
-  }
 
   TimePoint now;
-  std::string conflict = "siblings";
   std::multimap<TimePoint, std::function<void()>> timers;
   std::deque<std::shared_ptr<Exchange>> held;
 };
@@ -51,15 +45,25 @@ class HttpWrites : public testing::Test {
   ~HttpWrites() override {
     node->timers.clear();
     node->held.clear();
+    for (const int socket : sockets) close(socket);
   }
 
-  void Ask(const std::string& method, const std::string& path, const std::string& body = "", int socket = -1,
-           std::optional<std::string> context = {}) {
-    const HttpRequest request = {method, "/v1/kv/carts/" + path, {}, body, socket};
-    KeyCall call = ParseCall(request).value();
-    call.context = std::move(context);
-    StartCall(env, std::move(call), request,
-              [this](const HttpResponse& response) { statuses.push_back(response.status); });
+  // Returns the gateway's end of a new connection.
+  int Connect() {
+    int ends[2];
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    sockets.insert(sockets.end(), {ends[0], ends[1]});
+    return ends[0];
+  }
+  void Leave(int socket) { shutdown(*++std::ranges::find(sockets, socket), SHUT_RDWR); }
+
+  void Ask(const std::string& method, const std::string& path, const std::string& body = "",
+           int socket = -1) {
+    const HttpRequest request = {method, "/v1/kv/carts/" + path, {}, body, {socket}};
+    StartCall(env, ParseCall(request).value(), request, [this](HttpResponse response) {
+      statuses.push_back(response.status);
+      last_body = response.body.TakePiece();
+    });
     Pass({});
   }
   void Pass(milliseconds time) {
@@ -73,6 +77,13 @@ class HttpWrites : public testing::Test {
     first->Done(std::move(result));
     Pass({});
   }
+  AttemptHistory& HeldHistory() { return static_cast<ExchangeWithHistory&>(*node->held.at(0)).history(); }
+  // The first write ends without an outcome, and the cluster's time reaches its limit after `time_left`.
+  void LoseFirst(milliseconds time_left) {
+    HeldHistory().limit_ms = kLimitMs;
+    HeldHistory().limit_at = node->now + time_left;
+    AnswerFirst({.status = absl::UnknownError("outcome unknown")});
+  }
   const PutRequest& HeldPut(size_t place = 0) {
     return std::get<PutRequest>(node->held.at(place)->request());
   }
@@ -83,109 +94,126 @@ class HttpWrites : public testing::Test {
   }
 
   const std::shared_ptr<HeldConnection> node = std::make_shared<HeldConnection>();
+  std::vector<int> sockets;
   std::vector<int> statuses;
+  std::string last_body;
   CallEnv env = {
       .client = Client(node, {}),
       .default_timeout = milliseconds(5000),
       .now = [this] { return node->now; },
-      .after = [this](auto time, auto task) { node->timers.emplace(node->now + time, std::move(task)); },
-      .run_blocking = [this](auto task) { node->timers.emplace(node->now, std::move(task)); }};
+      .after = [this](auto time, auto task) { node->timers.emplace(node->now + time, std::move(task)); }};
 };
 
-TEST_F(HttpWrites, OfOneKeyRunInTheirOrder) {
-  Ask("PUT", "7", "milk");
+TEST_F(HttpWrites, WhoseCallersWaitRunAtTheSameTime) {
+  Ask("PUT", "7", "milk", Connect());
+  Ask("PUT", "7", "tea", Connect());
+  EXPECT_THAT(HeldValues(), ElementsAre("milk", "tea"));
+}
+
+TEST_F(HttpWrites, WaitOnlyForTheAbandonedWritesOfTheirKey) {
+  const int impatient = Connect();
+  Ask("PUT", "7", "milk", impatient);
+  Ask("PUT", "7", "eggs", Connect());
+  Leave(impatient);
   Ask("PUT", "7", "tea");
   Ask("PUT", "8", "bread");
-  EXPECT_THAT(HeldValues(), ElementsAre("milk", "bread"));
+  EXPECT_THAT(HeldValues(), ElementsAre("milk", "eggs", "bread"));
   AnswerFirst();
-  EXPECT_THAT(HeldValues(), ElementsAre("bread", "tea"));
-  EXPECT_THAT(statuses, ElementsAre(200));
+  EXPECT_THAT(HeldValues(), ElementsAre("eggs", "bread", "tea"));
 }
 
 TEST_F(HttpWrites, OneWhoseClientHasLeftIsNotStarted) {
-  int sockets[2];
-  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, sockets), 0);
-  Ask("PUT", "7", "milk", sockets[0]);
-  Ask("PUT", "7", "tea", sockets[0]);
+  const int first = Connect();
+  const int second = Connect();
+  Ask("POST", "7?add=1", "", first);
+  Leave(first);
+  Ask("PUT", "7", "tea", second);
+  Leave(second);
   Ask("PUT", "7", "bread");
-  close(sockets[1]);
   AnswerFirst();
-  close(sockets[0]);
   EXPECT_THAT(HeldValues(), ElementsAre("bread"));
-  EXPECT_THAT(statuses, ElementsAre(200, 400));
-  EXPECT_EQ(env.abandoned_writes, 1U);
+  EXPECT_THAT(statuses, testing::UnorderedElementsAre(200, 400));
+  EXPECT_EQ(env.order.dropped(), 1U);
 }
 
-TEST_F(HttpWrites, WaitingCountsAgainstTheTimeout) {
-  Ask("PUT", "7", "milk");
-  Ask("PUT", "7?timeout=300ms", "tea");
+TEST_F(HttpWrites, OneThatHasWaitedForThreeQuartersOfItsTimeoutIsRefused) {
+  const int impatient = Connect();
+  Ask("PUT", "7", "milk", impatient);
+  Leave(impatient);
+  Ask("PUT", "7?timeout=400ms", "tea");
   Pass(milliseconds(299));
   EXPECT_THAT(statuses, IsEmpty());
   Pass(milliseconds(1));
   EXPECT_THAT(statuses, ElementsAre(503));
   AnswerFirst();
-  Ask("PUT", "7", "bread");
-  EXPECT_THAT(HeldValues(), ElementsAre("bread"));
+  EXPECT_THAT(HeldValues(), IsEmpty());
 }
 
-TEST_F(HttpWrites, AnUnknownOutcomeKeepsTheKeyUntilNoNodeCanApplyIt) {
-  Ask("DELETE", "7?timeout=1s");
-  Ask("PUT", "7", "tea");
-  AnswerFirst({.status = absl::UnknownError("outcome unknown")});
+TEST_F(HttpWrites, AfterAnUnknownOutcomeOneIsOrderedAboveItsLimit) {
+  Ask("DELETE", "7");
+  LoseFirst(milliseconds(250));
   EXPECT_THAT(statuses, ElementsAre(504));
-  Pass(milliseconds(999) + 3 * kDrift);
+  Ask("PUT", "7", "tea");
+  Pass(milliseconds(249));
   EXPECT_THAT(HeldValues(), IsEmpty());
   Pass(milliseconds(1));
   EXPECT_THAT(HeldValues(), ElementsAre("tea"));
-}
-
-TEST_F(HttpWrites, OneWithAContextKeepsTheKeyForTheMarginOfTheSdk) {
-  Ask("PUT", "7?timeout=1s", "milk", /*socket=*/-1, "context");
-  Pass(milliseconds(1000));
-  AnswerFirst({.status = absl::DeadlineExceededError("no answer")});
-  ASSERT_THAT(statuses, ElementsAre(504));
-  Ask("PUT", "7?timeout=10s", "tea");
-  Pass(milliseconds(3999) + 3 * kDrift);
-  EXPECT_THAT(HeldValues(), IsEmpty());
-  Pass(milliseconds(1));
-  EXPECT_THAT(HeldValues(), ElementsAre("tea"));
-}
-
-TEST_F(HttpWrites, OnlyLinearizableOnesHaveADeadline) {
-  Ask("PUT", "7?timeout=1s");
-  EXPECT_EQ(HeldPut().not_after_ms, 0U);
-  // The keyspace was replaced, as the version in this answer shows.
-  node->conflict = "linearizable";
-  AnswerFirst({.reply = PutResult{.version = 5}});
-  Ask("PUT", "7?timeout=1s");
-  EXPECT_EQ(HeldPut().not_after_ms, kClusterMs + 1000 + 500);
-
-  node->conflict = "siblings";
-  AnswerFirst({.status = absl::InvalidArgumentError("it needs a linearizable keyspace")});
-  EXPECT_EQ(HeldPut().not_after_ms, 0U);
-  AnswerFirst({.status = absl::InvalidArgumentError("the value is too large")});
-  EXPECT_THAT(statuses, ElementsAre(200, 400));
-}
-
-TEST_F(HttpWrites, AddsWaitForPutsButNotForEachOther) {
-  node->conflict = "linearizable";
-  Ask("PUT", "stock", "0");
-  Ask("POST", "stock?add=1");
-  Ask("POST", "stock?add=2");
-  EXPECT_EQ(node->held.size(), 1U);
-  AnswerFirst({.reply = PutResult{.version = 5}});
-  EXPECT_EQ(HeldPut(0).delta, 1);
-  EXPECT_EQ(HeldPut(1).delta, 2);
-}
-
-TEST_F(HttpWrites, TheQueueOfAKeyIsBounded) {
-  for (size_t i = 0; i < 1 + WriteOrder::kWaitingMax + 1; ++i) Ask("PUT", "7");
-  EXPECT_THAT(statuses, ElementsAre(429));
-  Pass(milliseconds(5000));
-  Ask("PUT", "7", "tea");  // The expired ones have left the queue.
+  EXPECT_EQ(HeldHistory().given_floor_ms, kLimitMs);
   AnswerFirst();
-  EXPECT_THAT(HeldValues(), ElementsAre("tea"));
-  EXPECT_EQ(std::ranges::count(statuses, 503), WriteOrder::kWaitingMax);
+  Pass(gateway::WriteOrder::kMemory);
+  Ask("PUT", "7", "bread");
+  EXPECT_EQ(HeldHistory().given_floor_ms, 0U);
+}
+
+TEST_F(HttpWrites, ARefusedOneBlocksNothing) {
+  Ask("PUT", "7", "milk");
+  AnswerFirst({.status = absl::ResourceExhaustedError("full")});
+  Ask("PUT", "7", "milk");
+  AnswerFirst({.status = absl::ResourceExhaustedError("full")});
+  EXPECT_THAT(statuses, ElementsAre(429, 429));
+  EXPECT_THAT(last_body, HasSubstr(R"("outcome":"unchanged")"));
+}
+
+TEST_F(HttpWrites, ARefusalIsNotRetriedJustBeforeTheDeadline) {
+  Ask("PUT", "7?timeout=800ms", "milk");
+  Pass(milliseconds(701));
+  AnswerFirst({.status = absl::UnavailableError("too few replicas")});
+  for (int step = 0; step < 98; ++step) Pass(milliseconds(1));
+  EXPECT_THAT(HeldValues(), IsEmpty());
+  EXPECT_THAT(statuses, ElementsAre(503));
+}
+
+TEST_F(HttpWrites, ARepeatedRequestIsUnknownUntilOneCopySucceeds) {
+  const AttemptResult full = {.status = absl::ResourceExhaustedError("full")};
+  Ask("PUT", "7", "milk");
+  LoseFirst({});
+  Ask("PUT", "7", "tea");
+  AnswerFirst(full);
+  Ask("PUT", "7", "milk");
+  AnswerFirst(full);
+  EXPECT_THAT(last_body, HasSubstr(R"("outcome":"unknown")"));
+  Ask("PUT", "7", "milk");
+  AnswerFirst();
+  Ask("PUT", "7", "milk");
+  AnswerFirst(full);
+  EXPECT_THAT(statuses, ElementsAre(504, 429, 504, 200, 429));
+}
+
+TEST_F(HttpWrites, ARepeatedRequestIsUnknownWhileItsAbandonedCopyRuns) {
+  const int impatient = Connect();
+  Ask("PUT", "7", "milk", impatient);
+  Leave(impatient);
+  Ask("PUT", "7?timeout=400ms", "milk");
+  Pass(milliseconds(300));
+  EXPECT_THAT(statuses, ElementsAre(504));
+}
+
+TEST_F(HttpWrites, ThoseOfOneKeyAreBounded) {
+  for (size_t i = 0; i < gateway::WriteOrder::kWritesMax + 1; ++i) Ask("PUT", "7");
+  EXPECT_THAT(statuses, ElementsAre(429));
+  AnswerFirst();
+  Ask("PUT", "7", "tea");
+  EXPECT_EQ(HeldValues().back(), "tea");
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ TEST(HttpCall, WhatIsNotUnderstoodIsRefused) {
       {{"GET", "/v1/kv/carts/100%"}, "%25"},
       {{"GET", "/v1/kv/carts/%+1"}, "%25"},
       {{"GET", "/v1/kv/carts/7?key=8"}, "unless the path has one"},
-      {{"PUT", "/v1/kv/carts/7?if_absent=true"}, "it takes key, ttl, w, timeout"},
+      {{"PUT", "/v1/kv/carts/7?if_absent=true"}, "it takes key, ttl, keep_expiry, w, timeout"},
       {{"PUT", "/v1/kv/carts/7?ttl=60"}, "such as 30s"},
       {{"PUT", "/v1/kv/carts/7?ttl=1s&ttl=2s"}, "twice"},
       {{"PUT", "/v1/kv/carts/7?timeout=61s"}, "from 1ms to 1m"},

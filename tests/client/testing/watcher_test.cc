@@ -54,7 +54,7 @@ struct WatcherTest : ::testing::Test {
   }
 
   void Step() {
-    const Watcher::Calls calls = watcher.Advance(now);
+    const Watcher::Calls calls = watcher.Advance(now, ClusterMs());
     questions += calls.questions.size();
     cancelled += calls.cancelled.size();
     gets += calls.gets.size();
@@ -110,7 +110,14 @@ struct WatcherTest : ::testing::Test {
     for (Replica* each : {&a, &b, &c}) {
       if (each->up && wanted-- > 0) write = std::max(write, each->rows[key]);
     }
-    return write == 0 ? GetResult{} : GetResult{{{std::to_string(write)}}};
+    const uint64_t expires_at_ms = expiries[key];
+    if (write == 0 || (expires_at_ms != 0 && expires_at_ms + clock_lag_ms <= ClusterMs())) return {};
+    return {{{.bytes = std::to_string(write), .expires_at_ms = expires_at_ms}}};
+  }
+  uint64_t ClusterMs() const { return static_cast<uint64_t>(now.time_since_epoch() / 1ms); }
+  void Put(const std::string& key, int write, uint64_t ttl_ms) {
+    expiries[key] = ttl_ms == 0 ? 0 : ClusterMs() + ttl_ms;
+    for (Replica* each : {&a, &b, &c}) each->Stores(key, write);
   }
 
   std::map<uint64_t, Replica> nodes;
@@ -120,6 +127,8 @@ struct WatcherTest : ::testing::Test {
   ChangesReply::Sources sources = {
       .version = 1, .placement = 1, .replicas = 3, .nodes = {1, 2, 3}, .first_cluster_id = 7};
   uint64_t cut = 0;
+  std::map<std::string, uint64_t> expiries;
+  uint64_t clock_lag_ms = 0;  // of the nodes that answer gets
   bool reads_are_slow = false;
   absl::Status read_failure;
   bool pages_hang = false;
@@ -127,7 +136,7 @@ struct WatcherTest : ::testing::Test {
   std::function<void()> last_page;  // Delivers it.
 
   TimePoint now;
-  Watcher watcher{{}, now};
+  Watcher watcher{{.expiry_bytes = 2 * (Expiries::kBytesPerKey + 1)}, now};  // for two keys of one letter
   std::list<std::pair<TimePoint, Watcher::Calls::Question>> waiting;
   std::vector<std::function<void()>> late;
   size_t questions = 0;
@@ -482,6 +491,37 @@ TEST_F(WatcherTest, OneHungReplicaDoesNotHoldUpAListing) {
   ++sources.placement;
   EXPECT_EQ(Run(400ms), "reset");
   EXPECT_EQ(Run(200ms), "cart=1 listed");
+}
+
+TEST_F(WatcherTest, ReportsAnExpiryAlsoIfANodesClockIsBehind) {
+  Put("x", 1, 2500);
+  EXPECT_EQ(Run(2400ms), "x=1");
+  EXPECT_EQ(Run(200ms), "x");
+  clock_lag_ms = 900;
+  Put("y", 1, 2000);
+  EXPECT_EQ(Run(2800ms), "y=1");
+  EXPECT_EQ(Run(400ms), "y");
+}
+
+TEST_F(WatcherTest, AnExpiryThatWasRemovedCostsNoGet) {
+  Put("x", 1, 2500);
+  EXPECT_EQ(Run(), "x=1");
+  Put("x", 2, 0);
+  EXPECT_EQ(Run(), "x=2");
+  gets = 0;
+  EXPECT_EQ(Run(5s), "");
+  EXPECT_EQ(gets, 0U);
+}
+
+TEST_F(WatcherTest, ResetsWhenAKeyExpiresThatItHadNoRoomFor) {
+  Put("x", 1, 4500);
+  EXPECT_EQ(Run(), "x=1");
+  Put("y", 1, 1500);
+  EXPECT_EQ(Run(), "y=1");
+  Put("z", 1, 1500);
+  EXPECT_EQ(Run(2s), "z=1 y z");
+  EXPECT_EQ(Run(), "reset cart=1 listed");
+  EXPECT_EQ(Run(10s), "");
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 """Clients of gyre-http notice no fault of one node, and a write that they abandon undoes no later one.
 
-With HTTP_AT_SIZE=1, each client makes 500 calls a second, each node is hit in turn, and 500 writes are abandoned.
+With HTTP_AT_SIZE=1, each client makes 500 calls a second, each node is hit in turn, and 3,000 writes are abandoned.
 """
 
 import concurrent.futures
@@ -19,7 +19,7 @@ from losing import said
 from pages import ROOT
 
 AT_SIZE = "HTTP_AT_SIZE" in os.environ
-RATE, WRITES = (500, 500) if AT_SIZE else (30, 60)
+RATE, WRITES = (500, 3000) if AT_SIZE else (30, 60)
 FAULT_SECONDS = 7  # longer than a call's timeout
 CLIENTS = ROOT / "tests/integration/programs/http_clients"
 KINDS = ("siblings", "last-write-wins", "linearizable")

@@ -27,6 +27,10 @@ ALL_BYTES = bytes(range(256))
 
 
 def resolved(node):
+    if "allOf" in node:
+        parts = [resolved(part) for part in node["allOf"]]
+        return {"type": "object", "required": [name for part in parts for name in part.get("required", [])],
+                "properties": {name: each for part in parts for name, each in part["properties"].items()}}
     if "$ref" not in node:
         return node
     _, _, section, name = node["$ref"].split("/")
@@ -126,18 +130,26 @@ class Api(ClusterTest):
         nothing = self.ask(404, "GET", "default/cart").headers["Gyre-Context"]
         for value in (b"tea", b"milk"):
             self.ask(200, "PUT", "default/cart", value, Gyre_Context=nothing)
-        raw = self.ask(200, "GET", "default/cart")
-        self.assertEqual((raw.body, raw.headers["Gyre-Siblings"], raw.headers["Gyre-Context"]), (b"milk", "2", None))
         state = self.ask(200, "GET", "default/cart?format=json").json()
         self.assertEqual(state, json.loads(self.cluster.cli("-o", "json", "get", "cart").stdout))
-        self.ask(200, "PUT", "default/cart", b"both", Gyre_Context=state["context"])
+        conflict = self.ask(409, "GET", "default/cart")
+        self.assertEqual(conflict.json(), {**state, "error": conflict.json()["error"]})
+        self.assertEqual(([each["value"] for each in state["values"]], conflict.headers["Gyre-Siblings"]), (["tea", "milk"], "2"))
+        self.ask(200, "PUT", "default/cart", b"both", Gyre_Context=conflict.headers["Gyre-Context"])
         self.assertEqual(self.nodes[0].values(b"cart"), [b"both"])
+
+    def test_a_merge_keeps_the_expiry_if_it_says_so(self):
+        expires_at = self.ask(200, "PUT", "default/basket?ttl=1h", b"milk").json()["expires_at"]
+        for query, expected in (("?keep_expiry=true", str(expires_at)), ("", None)):
+            context = self.ask(200, "GET", "default/basket").headers["Gyre-Context"]
+            self.ask(200, "PUT", "default/basket" + query, b"milk,tea", Gyre_Context=context)
+            self.assertEqual(self.ask(200, "GET", "default/basket").headers["Gyre-Expires-At"], expected)
 
     def test_too_many_siblings_are_a_conflict(self):
         nothing = self.ask(404, "GET", "default/crowded").headers["Gyre-Context"]
         for _ in range(32):
             self.ask(200, "PUT", "default/crowded", b"v", Gyre_Context=nothing)
-        self.assertIn(b"format=json", self.ask(409, "PUT", "default/crowded", b"v", Gyre_Context=nothing).body)
+        self.assertIn(b"PUT with Gyre-Context", self.ask(409, "PUT", "default/crowded", b"v", Gyre_Context=nothing).body)
 
     def test_conditions(self):
         first = self.ask(200, "PUT", "exact/leader", b"ada", If_None_Match="*").headers["ETag"]

@@ -124,13 +124,11 @@ void Watchers::Compare(const WatchingClient& client, const KeyspaceSpec& keyspac
 
 std::optional<KeyCopy> Watchers::Scan(const WatchedKeys& keys) {
   KeyCopy copy;
-  ScanCall call = {.keyspace = keys.keyspace,
-                   .prefix = keys.prefix,
-                   .r = ReplicaCount{ReplicaCount::How::kQuorum},
-                   .mark_unsettled = true};
+  ScanCall call = {
+      .keyspace = keys.keyspace, .prefix = keys.prefix, .r = ReplicaCount{ReplicaCount::How::kQuorum}};
   for (int pages = 0; pages < 200; ++pages) {
     const auto page = std::make_shared<std::optional<CallResult>>();
-    AskSettledPage(cluster_, keys.region, call, [page](CallResult result) { *page = std::move(result); });
+    AskForPage(cluster_, keys.region, call, [page](CallResult result) { *page = std::move(result); });
     if (!world_.Await([&] { return page->has_value(); }, Seconds(60), Millis(20))) break;
     const CallResult result = page->value_or(CallResult{});
     if (!result.status.ok()) continue;

@@ -53,23 +53,6 @@ ChangesReply ForSdk(const ChangesResult& from) {
   return reply;
 }
 
-void Settle(Cluster& cluster, const std::string& region, const std::string& keyspace, CallResult page,
-            const std::function<void(CallResult)>& done) {
-  if (!page.status.ok()) return done(std::move(page));
-  const auto& rows = std::get<ScanResult>(page.result).rows;
-  const auto row = std::ranges::find_if(rows, [](const auto& each) { return each.unsettled; });
-  if (row == rows.end()) return done(std::move(page));
-  AskUnjudged(cluster, AnyEndpoint(cluster, region), GetCall{keyspace, row->key}, kReadTimeout,
-              [&cluster, region, keyspace, page, done,
-               place = static_cast<size_t>(row - rows.begin())](CallResult got) mutable {
-                if (!got.status.ok()) return done(std::move(got));
-                auto& settled = std::get<ScanResult>(page.result).rows[place];
-                settled.values = std::get<NodeGetResult>(got.result).values;
-                settled.unsettled = false;
-                Settle(cluster, region, keyspace, std::move(page), done);
-              });
-}
-
 class Driver : public std::enable_shared_from_this<Driver> {
  public:
   Driver(World& world, Cluster& cluster, WatchingClient& client)
@@ -102,14 +85,13 @@ class Driver : public std::enable_shared_from_this<Driver> {
     }
     if (calls.page) {
       const auto& [id, scan] = *calls.page;
-      AskSettledPage(cluster_, client_.keys.region,
-                     {.keyspace = scan.keyspace,
-                      .prefix = scan.prefix,
-                      .cursor = scan.cursor,
-                      .limit = 40,
-                      .r = CountOf(scan.r),
-                      .mark_unsettled = scan.mark_unsettled},
-                     AnswerTo<ScanResult>(id));
+      AskUnjudged(cluster_, AnyEndpoint(cluster_, client_.keys.region),
+                  ScanCall{.keyspace = scan.keyspace,
+                           .prefix = scan.prefix,
+                           .cursor = scan.cursor,
+                           .limit = 40,
+                           .r = CountOf(scan.r)},
+                  kReadTimeout, AnswerTo<ScanResult>(id));
     }
     if (calls.page || !calls.gets.empty()) client_.last_read_at = world_.now();
     if (calls.again == TimePoint::max() || !alarms_.insert(calls.again).second) return;
@@ -214,12 +196,9 @@ Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
                       .judged = false});
 }
 
-void AskSettledPage(Cluster& cluster, const std::string& region, const ScanCall& call,
-                    std::function<void(CallResult)> done) {
-  AskUnjudged(cluster, AnyEndpoint(cluster, region), call, kReadTimeout,
-              [&cluster, region, keyspace = call.keyspace, done = std::move(done)](CallResult page) {
-                Settle(cluster, region, keyspace, std::move(page), done);
-              });
+void AskForPage(Cluster& cluster, const std::string& region, const ScanCall& call,
+                std::function<void(CallResult)> done) {
+  AskUnjudged(cluster, AnyEndpoint(cluster, region), call, kReadTimeout, std::move(done));
 }
 
 }  // namespace gyre::sim

@@ -36,8 +36,8 @@ void BeginWatch(World& world, Cluster& cluster, WatchingClient& client);
 // A call that no judge of histories or of the ledger sees.
 Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
                    std::function<void(CallResult)> done);
-// One page, with a get for each row that is unsettled.
-void AskSettledPage(Cluster& cluster, const std::string& region, const ScanCall& call,
-                    std::function<void(CallResult)> done);
+// The same for one page, through any node of `region`.
+void AskForPage(Cluster& cluster, const std::string& region, const ScanCall& call,
+                std::function<void(CallResult)> done);
 
 }  // namespace gyre::sim

@@ -22,7 +22,7 @@ std::string HashOfSelect(Fields& request) {
 }
 
 void RunAlone(const CallRef& call, const std::shared_ptr<ItemStatement>& write) {
-  write->Run(call->tables(), [call, write](Failure failure) {
+  write->Run(*call, [call, write](Failure failure) {
     if (failure) return call->Fail(*std::move(failure));
     JsonWriter reply;
     reply.List("Items", write->item_json());

@@ -18,7 +18,8 @@ ItemStatement::ItemStatement(RequestedStatement statement, TableRef table, const
       reply_bytes_(reply_bytes),
       consumed_(none) {}
 
-void ItemStatement::Run(Tables tables, std::function<void(Failure)> done) {
+void ItemStatement::Run(const Call& call, std::function<void(Failure)> done) {
+  const Tables tables = call.tables();
   if (statement_.is_select()) {
     return ReadItem(tables, {table_, row_key_},
                     [this, done = std::move(done)](Failure failure, const std::optional<StoredItem>& stored) {
@@ -31,7 +32,8 @@ void ItemStatement::Run(Tables tables, std::function<void(Failure)> done) {
                         .apply = [this](const Item* before) { return Apply(before); },
                         .done = std::move(done),
                         .is_blind = action_.is_blind() && !statement_.returning &&
-                                    !action_.returns_item_on_failure && !none_.is_wanted()});
+                                    !action_.returns_item_on_failure && !none_.is_wanted(),
+                        .caller = call.caller()});
 }
 
 std::optional<Item> ItemStatement::Apply(const Item* before) {

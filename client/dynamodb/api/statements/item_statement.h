@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "client/dynamodb/api/call.h"
 #include "client/dynamodb/api/capacity.h"
 #include "client/dynamodb/api/statements/requested.h"
 
@@ -22,7 +23,7 @@ class ItemStatement {
                 ReplyBytes* reply_bytes = nullptr);
 
   // Calls `done` once, on any thread. This must live until then.
-  void Run(Tables tables, std::function<void(Failure)> done);
+  void Run(const Call& call, std::function<void(Failure)> done);
 
   const Table& table() const { return *table_; }
   const std::string& row_key() const { return row_key_; }

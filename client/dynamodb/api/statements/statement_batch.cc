@@ -105,7 +105,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
         AfterAll(items.size(), [self = shared_from_this()](const Failure&) { self->End(); });
     for (Member& member : members_) {
       if (!member.run) continue;
-      member.run->Run(call_->tables(), [&member, each_done](Failure failure) {
+      member.run->Run(*call_, [&member, each_done](Failure failure) {
         member.failure = std::move(failure);
         each_done(std::nullopt);
       });

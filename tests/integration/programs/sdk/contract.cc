@@ -250,8 +250,7 @@ TEST_F(Contract, WhatNoClusterServesIsRefused) {
   gyre::Client client = In("default");
   EXPECT_EQ(client.Put(key, "v", {.w = gyre::Replicas::Count(0)}).status().code(), Code::kInvalidArgument);
   EXPECT_EQ(client.Get(key, {.r = gyre::Replicas::Count(9)}).status().code(), Code::kInvalidArgument);
-  const auto go_on = [](const gyre::ScanRow&) { return true; };
-  EXPECT_EQ(In("exact").Scan({.r = gyre::Replicas::One()}, go_on).code(), Code::kInvalidArgument);
+  EXPECT_EQ(In("exact").Get(key, {.r = gyre::Replicas::One()}).status().code(), Code::kInvalidArgument);
   EXPECT_EQ(InMemory().CreateKeyspace({"shop:carts"}).code(), Code::kInvalidArgument);
   const gyre::PutOptions beside = {.w = gyre::Replicas::All(), .context = client.Get(key)->context};
   const std::string large(1'000'000, 'x');
