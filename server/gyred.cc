@@ -170,7 +170,7 @@ class RunningNode : public Gyred {
   ClusterState state_;
   CallMeter meter_{metrics_, state_};
   SlowLog slow_log_{metrics_};
-  PartitionWatch partitions_{metrics_, /*names_in_metrics=*/certificate_ == nullptr};
+  PartitionWatch partitions_{metrics_};
   Histogram& commit_seconds_ = metrics_.AddHistogram(
       "gyre_commit_seconds", "Time to commit a batch of writes to disk, including failed commits.",
       LatencyBuckets());

@@ -39,7 +39,7 @@ absl::StatusOr<std::unique_ptr<Membership>> LoadMembership(const Config& setting
   config.self.machine = MachineLabelOf(settings);
   config.seeds = settings.cluster.seeds;
   config.bootstrap_expect = settings.cluster.bootstrap_expect;
-  config.asks_seeds = !settings.cluster.bootstrap_expect_is_set && !config.seeds.empty();
+  config.only_joins = !settings.cluster.bootstrap_expect_is_set && !config.seeds.empty();
   config.random_seed = RandomSeed();
   config.auto_join = settings.cluster.auto_join;
   config.ignores_take_over = settings.cluster.ignore_take_over;

@@ -11,6 +11,7 @@
 #include <spdlog/spdlog.h>
 #include <string>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <vector>
 
@@ -170,6 +171,7 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
 }  // namespace
 
 int RunProcess(int argc, char** argv) {
+  umask(S_IRWXG | S_IRWXO);  // Keys and values are for this user only.
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);

@@ -105,7 +105,9 @@ absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
                    .warnings = {reply->warnings().begin(), reply->warnings().end()},
                    .loss = {reply->loss().begin(), reply->loss().end()},
                    .obstacles = {reply->obstacles().begin(), reply->obstacles().end()},
-                   .region_losses = {reply->region_losses().begin(), reply->region_losses().end()}};
+                   .region_losses = {reply->region_losses().begin(), reply->region_losses().end()},
+                   .risks = {reply->risks().begin(), reply->risks().end()},
+                   .fewer_copies = {reply->fewer_copies().begin(), reply->fewer_copies().end()}};
   for (const v1::PlannedMove& move : reply->moves()) {
     plan.moves.push_back({.from = move.from(),
                           .to = move.to(),

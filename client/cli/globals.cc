@@ -80,13 +80,13 @@ Profile Globals::given() const {
           .region = flag(region_)};
 }
 
-void Globals::TakeProfile(const Session& session) {
+void Globals::TakeProfile() {
   ReadEnvironment(profile_);
   const bool has_endpoints = endpoints_.option->count() > 0 || endpoints_.from_environment;
   if (profile_.value.empty() && has_endpoints) return;
   if (const std::string ignored = IgnoredProfilesPath(); !ignored.empty() && !has_endpoints)
-    session.Warn("HOME is not set, so the profiles in " + ignored +
-                 " are ignored; set HOME, or give --endpoints");
+    throw CLI::ValidationError("HOME is not set, so the profiles in " + ignored +
+                               " would be ignored; set HOME, or give --endpoints");
   const absl::StatusOr<Profiles> profiles = ReadProfiles(ProfilesPath());
   if (!profiles.ok()) throw CLI::ValidationError(std::string(profiles.status().message()));
   const std::string& name = profile_.value.empty() ? profiles->current : profile_.value;
@@ -123,7 +123,7 @@ void Globals::Take(Session& session, bool asks) {
   if (!session.json && output_.value != "text")
     throw CLI::ValidationError("--output", "must be text or json");
   if (asks) {
-    TakeProfile(session);
+    TakeProfile();
     session.endpoints =
         EndpointsOf(endpoints_.from_environment ? "GYRE_ENDPOINTS" : "--endpoints", endpoints_.value);
   }

@@ -44,7 +44,7 @@ class Globals {
   };
 
   static void ReadEnvironment(Global& global);
-  void TakeProfile(const Session& session);
+  void TakeProfile();
   void Use(const Profile& profile, bool over_environment);
   std::array<Global*, 8> All() {
     return {&endpoints_, &region_, &keyspace_, &output_, &timeout_, &ca_, &certificate_, &key_};

@@ -60,6 +60,7 @@ Cluster ClusterWithTimers(const Flags& flags) {
 
 [[noreturn]] void MendIndexes(const Flags& flags) {
   Cluster cluster = ClusterWithTimers(flags);
+  cluster.shows_keys = true;
   Catalog catalog(cluster);
   ItemWriter writer(cluster, catalog);
   Jobs jobs(cluster, catalog, writer);

@@ -65,7 +65,7 @@ class RunningConsole final : public Console {
     if (*path == "api/cluster") return News(Parameter(request, "after"));
     if (*path == "api/history") return AsJson(HistoryDocument(survey_.HistoryOfAll()));
     if (*path == "api/ring") return AsJson(RingDocument(survey_));
-    if (*path == "api/keys") return AsJson(KeysDocument(survey_));
+    if (*path == "api/keys") return AsJson(KeysDocument(survey_, /*names_keys=*/!options_.token.empty()));
     if (!path->empty()) return FileAt(*path);
     wanted_ = true;  // while the browser loads the rest
     return FileAt("index.html");

@@ -25,7 +25,8 @@ class Console {
     // Asked before every round, so that a renewed certificate is used.
     std::function<Pass()> pass = [] { return Pass(); };
     std::vector<std::string> flags;  // that `gyre` needs beside --endpoints, for the commands that are shown
-    // If not empty, all paths begin with /TOKEN/, and only a browser that asks for loopback is served.
+    // If not empty, all paths begin with /TOKEN/, and only a browser that asks for loopback is served. If
+    // empty, anybody may look, so keys are shown only by their positions on the ring.
     std::string token;
     bool only_endpoints =
         false;  // no other member is asked for the status, since it may be in another region

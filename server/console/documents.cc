@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "ring/partition.h"
 #include "ring/replication.h"
 #include "server/console/health.h"
 
@@ -190,6 +191,13 @@ Json KeyspacesOf(const Survey& survey) {
   return keyspaces;
 }
 
+PartitionRule PartitionRuleOf(const v1::Topology& topology, const std::string& name) {
+  for (const v1::Keyspace& keyspace : topology.keyspaces()) {
+    if (keyspace.name() == name) return {keyspace.partition_until(), keyspace.partition_bytes()};
+  }
+  return {};
+}
+
 // Keys with a number each.
 class Ranking {
  public:
@@ -197,7 +205,7 @@ class Ranking {
     return numbers_[{keyspace.empty() ? "default" : keyspace, key}];
   }
 
-  Json Highest() const {
+  Json Highest(const v1::Topology& topology, bool names_keys) const {
     std::multimap<double, const Name*, std::greater<>> ranked;
     for (const auto& [name, number] : numbers_) ranked.emplace(number, &name);
     Json keys = Json::array();
@@ -205,7 +213,8 @@ class Ranking {
       if (keys.size() == Survey::kKeysKept || number == 0) break;
       Json& json = keys.emplace_back();
       json["keyspace"] = name->first;
-      json["key_base64"] = absl::Base64Escape(name->second);
+      if (names_keys) json["key_base64"] = absl::Base64Escape(name->second);
+      json["token"] = ToString(PartitionRuleOf(topology, name->first).TokenOf(name->second));
       json["number"] = number;
     }
     return keys;
@@ -265,7 +274,7 @@ std::string RingDocument(const Survey& survey) {
   return TextOf(json);
 }
 
-std::string KeysDocument(const Survey& survey) {
+std::string KeysDocument(const Survey& survey, bool names_keys) {
   Ranking hot;
   Ranking large;
   Ranking hot_partitions;
@@ -290,10 +299,10 @@ std::string KeysDocument(const Survey& survey) {
   }
   Json json;
   json["calls"] = calls;
-  json["hot"] = hot.Highest();
-  json["large"] = large.Highest();
-  json["hot_partitions"] = hot_partitions.Highest();
-  json["large_partitions"] = large_partitions.Highest();
+  json["hot"] = hot.Highest(survey.status.topology(), names_keys);
+  json["large"] = large.Highest(survey.status.topology(), names_keys);
+  json["hot_partitions"] = hot_partitions.Highest(survey.status.topology(), names_keys);
+  json["large_partitions"] = large_partitions.Highest(survey.status.topology(), names_keys);
   return TextOf(json);
 }
 

@@ -12,7 +12,7 @@ namespace gyre {
 std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vector<std::string>& flags,
                             int64_t expires_s);
 std::string RingDocument(const Survey& survey);
-std::string KeysDocument(const Survey& survey);
+std::string KeysDocument(const Survey& survey, bool names_keys);
 std::string HistoryDocument(const v1::History& history);
 std::string LocationDocument(const v1::LocateReply& location);
 

@@ -12,22 +12,13 @@ std::string_view WithoutPort(std::string_view host) {
   return host.ends_with(']') ? host : host.substr(0, host.rfind(':'));
 }
 
-// No name that somebody else's DNS could point here, which would make their page one of ours (DNS rebinding).
-bool IsLiteral(std::string_view host) {
-  return host == "localhost" || host.starts_with('[') ||
-         host.find_first_not_of("0123456789.") == std::string_view::npos;
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> AdmittedPath(const HttpRequest& request, const std::string& token) {
   const std::string_view host = WithoutPort(request.host);
   const std::string& path = request.path;
-  if (token.empty()) {  // a node's own port, which tells whoever reaches it of the cluster, but not of keys
-    if (path != "/api/keys" || IsLiteral(host)) return path.substr(path.empty() ? 0 : 1);
-    return absl::PermissionDeniedError(
-        "A node shows names of keys only at its IP address or at localhost: open that, or use gyre console.");
-  }
+  // A node's own port tells whoever reaches it of the cluster, but not of keys.
+  if (token.empty()) return path.substr(path.empty() ? 0 : 1);
   const bool loopback = host == "127.0.0.1" || host == "localhost" || host == "[::1]";
   const bool own = request.origin.empty() || request.origin == "http://" + request.host;
   const std::string begin = "/" + token + "/";

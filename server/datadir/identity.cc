@@ -51,7 +51,16 @@ std::string HolderOf(int lock) {
   return holder.empty() ? "another process" : "process " + holder;
 }
 
+// The files of an older store may be readable by all. The data directory may be a mount point of another
+// owner, so the store's own directory is restricted, too.
+void KeepOthersOut(const fs::path& dir) {
+  std::error_code ignored;
+  for (const fs::path& each : {dir, dir / "store"})
+    fs::permissions(each, fs::perms::group_all | fs::perms::others_all, fs::perm_options::remove, ignored);
+}
+
 absl::StatusOr<int> Lock(const std::string& dir) {
+  KeepOthersOut(dir);
   const std::string path = dir + "/lock";
   const int lock = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0) return SystemError("the lock file " + path + " cannot be opened");

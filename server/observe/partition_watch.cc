@@ -7,16 +7,15 @@
 
 namespace gyre {
 
-PartitionWatch::PartitionWatch(Metrics& metrics, bool names_in_metrics) {
+PartitionWatch::PartitionWatch(Metrics& metrics) {
   const auto add = [&](const std::string& name, const std::string& help, auto field) {
-    const auto read = [this, names_in_metrics, field] {
+    const auto read = [this, field] {
       Metrics::Samples samples;
       const absl::MutexLock lock(&mutex_);
       for (const auto& [where, partition] : partitions_) {
         if ((partition.*field)() == 0) continue;
         Metrics::Labels labels = {{"keyspace", partition.keyspace()},
                                   {"token", ToString(TokenOf(partition.name()))}};
-        if (names_in_metrics) labels["partition"] = LogBytes(partition.name());
         samples.emplace_back(std::move(labels), (partition.*field)());
       }
       return samples;
@@ -93,9 +92,7 @@ void PartitionWatch::WarnOnce(const v1::PartitionStats& partition, const std::st
   if (warned_.size() == kWarnedMax ||
       !warned_.insert_or_assign({{partition.keyspace(), partition.name()}, sentence}, now).second)
     return;
-  LogWarning(sentence, {{"keyspace", partition.keyspace()},
-                        {"partition", LogBytes(partition.name())},
-                        {"token", ToString(TokenOf(partition.name()))}});
+  LogWarning(sentence, {{"keyspace", partition.keyspace()}, {"token", ToString(TokenOf(partition.name()))}});
 }
 
 void PartitionWatch::Tell(v1::NodeStatsReply& reply) const {

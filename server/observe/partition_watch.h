@@ -1,4 +1,5 @@
-// Names the partitions that are too large or too hot: in the log, in metrics, and to operators who ask.
+// Reports the partitions that are too large or too hot. A name is part of a key, so the log and the metrics
+// show only tokens. Operators who ask get the names.
 #pragma once
 
 #include <absl/synchronization/mutex.h>
@@ -24,8 +25,7 @@ class PartitionWatch {
   static constexpr double kHotShare = 0.25;
   static constexpr Micros kHotWindow = Seconds(5);
 
-  // `names_in_metrics`: else tokens alone, for names are parts of keys, and anybody may read metrics.
-  PartitionWatch(Metrics& metrics, bool names_in_metrics);
+  explicit PartitionWatch(Metrics& metrics);
 
   // To be called about twice a second. Takes what `calls` has counted.
   void Look(const View& view, std::span<const LargePartition> largest, HotKeys& calls, Micros now);

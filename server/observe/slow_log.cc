@@ -25,7 +25,7 @@ void LogSlow(const SlowCall& call) {
   if (call.forwarded_to) fields.push_back({"forwarded_to", ToString(call.forwarded_to)});
   fields.push_back({"operation", operation});
   fields.push_back({"keyspace", call.keyspace.empty() ? "default" : call.keyspace});
-  fields.push_back({call.operation == Operation::kScan ? "prefix" : "key", LogBytes(call.key)});
+  if (call.token) fields.push_back({"token", ToString(*call.token)});
   fields.push_back({"took_ms", MillisOf(call.took)});
   fields.push_back({"code", absl::StatusCodeToString(call.code)});
   LogWarning("a " + std::string(operation) + " took " + std::to_string(MillisOf(call.took)) + " ms", fields);
@@ -39,7 +39,7 @@ void LogSlow(const SlowRow& row) {
              {{"request", ToString(row.request)},
               {"work", work},
               {"keyspace_id", int64_t{parts.keyspace}},
-              {"key", LogBytes(parts.key)},
+              {"token", ToString(Token{parts.token})},
               {"took_ms", MillisOf(row.took)},
               {"code", absl::StatusCodeToString(row.code)}});
 }

@@ -266,9 +266,6 @@ std::vector<std::string> WarningsOf(const GivenSettings& given, const Config& co
     warnings.push_back(WhereItem(given.at("security.permissions"), place) +
                        ": security.permissions: " + what);
   };
-  if (!permissions.empty() && !config.security.on()) {
-    warn(0, "without TLS they have no effect: whoever reaches this node may do everything");
-  }
   for (size_t i = 0; i < permissions.size(); ++i) {
     if (const std::string why = WhyNeverMatches(permissions[i]); !why.empty()) warn(i, why);
   }
@@ -296,6 +293,12 @@ absl::Status CheckSecurity(const GivenSettings& given, const Config& config) {
     if (parsed.ok()) continue;
     return Wrong(WhereItem(given.at("security.permissions"), i),
                  "security.permissions: " + std::string(parsed.status().message()));
+  }
+  if (!config.security.permissions.empty() && !config.security.on()) {
+    return Wrong(
+        WhereItem(given.at("security.permissions"), 0),
+        "security.permissions have no effect without TLS, so whoever reaches this node could do "
+        "everything: set security.ca, security.certificate and security.key, or remove the permissions");
   }
   if (config.security.on() || config.security.allow_insecure) return absl::OkStatus();
   for (const std::string_view listener : {"listen.client", "listen.peer"}) {
@@ -377,8 +380,8 @@ data in ./gyre-data. For a new cluster of three, start each node with cluster.bo
 and with the peer addresses of the others in cluster.seeds.
 
 To add a node later, start it with an empty data directory and cluster.seeds. It holds no data until
-a plan adds it, or replaces a dead node with it: see gyre help cluster plan. If no seed reports a
-cluster within five seconds, the node forms a new one, unless cluster.bootstrap_expect is above 1.
+a plan adds it, or replaces a dead node with it: see gyre help cluster plan. It waits for as
+long as no seed answers.
 
 On several machines, set listen.client and listen.peer to addresses that the others can reach. That
 needs TLS (security.ca, security.certificate and security.key), or security.allow_insecure=true.
@@ -398,7 +401,7 @@ Examples:
 
   # Start a second node. On the same machine, it needs different ports
   gyred --node.name=node-2 --node.data_dir=data-2 \
-    --cluster.seeds=127.0.0.1:7401 --cluster.bootstrap_expect=2 \
+    --cluster.seeds=127.0.0.1:7401 \
     --listen.client=127.0.0.1:7410 --listen.peer=127.0.0.1:7411 --listen.http=127.0.0.1:7412
 
   # Once gyre cluster status lists it, make it a member

@@ -99,7 +99,7 @@ std::span<const Setting> Settings() {
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
              "number of nodes that form a new cluster, the same on each. If you leave it unset, a new node "
-             "first asks its seeds for an existing cluster. If you write 1, it forms its own cluster at once",
+             "with seeds only joins their cluster. If you write 1, it forms its own cluster at once",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",

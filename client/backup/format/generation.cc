@@ -100,6 +100,7 @@ void AddOptionalFields(const Generation& head, Json& json) {
     json["keep_weekly"] = head.retention.weekly;
     json["keep_monthly"] = head.retention.monthly;
   }
+  if (head.retention_is_given) json["keep_given"] = true;
   if (head.packed_apart) json["packed_apart"] = true;
   if (head.trimmed) json["trimmed"] = {{"packs", head.trimmed->packs}, {"pages", head.trimmed->pages}};
 }
@@ -111,6 +112,7 @@ void TakeOptionalFields(const Json& json, Generation& head) {
     head.retention.weekly = Take<uint64_t>(json, "keep_weekly");
     head.retention.monthly = Take<uint64_t>(json, "keep_monthly");
   }
+  head.retention_is_given = json.contains("keep_given") && Take<bool>(json, "keep_given");
   head.packed_apart = json.contains("packed_apart") && Take<bool>(json, "packed_apart");
   if (!json.contains("trimmed")) return;
   head.trimmed = {Take<std::string>(json["trimmed"], "packs"), Take<std::string>(json["trimmed"], "pages")};

@@ -62,11 +62,14 @@ std::string StillRunsWarning(const Generation& last) {
 // A cluster that has adopted the repository may be a mere copy, so its retention cannot shorten the history
 // of a former owner.
 absl::StatusOr<PrunePlan> PlanByRetention(ObjectStore& store, const History& history,
-                                          const RetentionChange& given, PruneResult& result) {
+                                          const PruneOptions& options, PruneResult& result) {
+  const RetentionChange& given = options.retention;
   PrunePlan plan;
   for (const auto& [cluster, own] : RetentionsByCluster(history.generations)) {
     const Generation& last = *LastOfCluster(history, cluster);
+    if (given == RetentionChange() && !last.has_retention()) continue;
     if (cluster != OwnerOf(history)) {
+      if (options.only_owner) continue;
       const absl::StatusOr<bool> still_runs = WasRefusedAfter(store, last);
       if (!still_runs.ok()) return still_runs.status();
       if (*still_runs) {
@@ -141,7 +144,7 @@ absl::StatusOr<PrunePlan> PlanPrune(ObjectStore& store, const History& history, 
   }
   // A damaged head may have asked for a longer retention.
   if (!plan.empty() || !history.damaged.empty()) return plan;
-  absl::StatusOr<PrunePlan> expired = PlanByRetention(store, history, options.retention, result);
+  absl::StatusOr<PrunePlan> expired = PlanByRetention(store, history, options, result);
   if (!expired.ok()) return expired;
   plan = *std::move(expired);
   SpareMixedPacks(history, plan, result);

@@ -14,6 +14,7 @@ namespace gyre::backup {
 struct PruneOptions {
   RetentionChange retention;  // for this run only
   std::set<uint64_t> forget;  // if any: these generations go, whatever they hold, and no others
+  bool only_owner = false;    // the generations of former owners stay
   bool dry_run = false;       // nothing is changed, and no bytes are counted
   absl::Time now;             // by this machine's clock, which may be wrong
 };

@@ -48,6 +48,12 @@ absl::StatusOr<LocationSurvey> SurveyLocation(ObjectStore& store) {
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create,
                                                             const Unlocking& unlocking) {
   const bool is_url = location.starts_with("s3:") || location.find("://") < location.find('/');
+  if (!is_url && (location == "-" || location.find(':') < location.find('/'))) {
+    return absl::InvalidArgumentError(
+        "a repository cannot be a stream, or be on another host; give a directory of this machine, or "
+        "s3://BUCKET/PREFIX. For a directory of that name, write ./" +
+        location);
+  }
   absl::StatusOr<std::unique_ptr<ObjectStore>> store =
       is_url ? OpenS3(location) : OpenDirectory(location, create);
   if (!store.ok()) return store;

@@ -40,6 +40,7 @@ struct History {
   // The newest that is not from before 0.4; nullptr: there is none.
   const Generation* Latest() const;
   uint64_t highest_number() const { return written.empty() ? 0 : written.rbegin()->first; }
+  bool has_retention() const { return Latest() != nullptr && Latest()->has_retention(); }
   Retention retention() const { return Latest() != nullptr ? Latest()->retention : Retention(); }
 };
 absl::StatusOr<History> ReadHistory(ObjectStore& store);

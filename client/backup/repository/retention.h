@@ -17,7 +17,6 @@ struct RetentionChange {
   std::optional<uint64_t> daily;
   std::optional<uint64_t> weekly;
   std::optional<uint64_t> monthly;
-  bool age_in_minutes = false;  // it was typed with the unit `m`, which means months in restic
 
   Retention AppliedTo(const Retention& before) const;
   bool operator==(const RetentionChange&) const = default;
@@ -29,7 +28,7 @@ Retention LongerOf(const Retention& a, const Retention& b);
 // The flags for each part of `wanted` that exceeds `current`, each after a space, as in " --keep-monthly 12".
 // Empty if `current` keeps at least as much.
 std::string FlagsToLengthen(const Retention& current, const Retention& wanted);
-// An exact duration for a flag, such as "7d". It never uses minutes, which --keep-for treats specially.
+// An exact duration for a flag, such as "7d". It never uses minutes, which --keep-for refuses.
 std::string DurationArgument(uint64_t ms);
 
 // `generations` has the oldest first, and the results go by their numbers.

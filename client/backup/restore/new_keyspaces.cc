@@ -30,7 +30,8 @@ absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
 
 }  // namespace
 
-absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKeyspace> keyspaces) {
+absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKeyspace> keyspaces,
+                           std::span<const KeyspaceChange> changes) {
   const absl::StatusOr<ClusterInfo> cluster = access.Status();
   if (!cluster.ok()) return cluster.status();
   uint64_t epoch = 0;
@@ -42,6 +43,12 @@ absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKey
       return {made.status().code(),
               "keyspace " + keyspace.name + ": " + std::string(made.status().message())};
     epoch = made->layout_epoch;
+  }
+  for (const KeyspaceChange& change : changes) {
+    const absl::StatusOr<KeyspaceResult> set = access.Admin().SetKeyspace(change);
+    if (!set.ok())
+      return {set.status().code(), "keyspace " + change.name + ": " + std::string(set.status().message())};
+    epoch = set->layout_epoch;
   }
   return epoch == 0 ? absl::OkStatus() : AwaitLayout(access, epoch);
 }

@@ -9,6 +9,7 @@
 namespace gyre::backup {
 
 // Returns when all members that are up know them.
-absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKeyspace> keyspaces);
+absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKeyspace> keyspaces,
+                           std::span<const KeyspaceChange> changes);
 
 }  // namespace gyre::backup

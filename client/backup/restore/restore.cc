@@ -11,12 +11,14 @@
 #include "client/backup/repository/owner.h"
 #include "client/backup/restore/copies.h"
 #include "client/backup/restore/crossing.h"
+#include "client/backup/restore/existing_keyspaces.h"
 #include "client/backup/restore/fit.h"
 #include "client/backup/restore/live_catalog.h"
 #include "client/backup/restore/new_keyspaces.h"
 #include "client/backup/restore/table_plan.h"
 #include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
+#include "client/backup/store/side_by_side.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::backup {
@@ -41,12 +43,13 @@ class Restoring {
   absl::Status Plan(const ClusterInfo& cluster, LiveCatalog& catalog, bool owns_keyspaces);
   absl::Status PlanCopies(const ClusterInfo& cluster);
   absl::StatusOr<Client> Connect(const ClusterInfo& cluster, const std::optional<Place>& interrupted);
-  absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
+  absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, Client& client, LiveCatalog& catalog,
                                 const std::optional<Place>& interrupted);
   absl::Status Verify(const ClusterInfo& cluster);
   absl::Status Write(const ClusterInfo& cluster, Client& client, Bookmark& bookmark,
                      const std::optional<Place>& interrupted);
   absl::Status AwaitRegions(const Client& client) const;
+  void NoteAgeOfBackup(const ClusterInfo& cluster) const;
   absl::Status Explained(const absl::Status& status) const;
   absl::Status FinishTables(LiveCatalog& catalog, const ClusterClock& clock, bool has_all_rows);
   Generation with_empty_keyspaces() const;
@@ -58,6 +61,7 @@ class Restoring {
   Manifest manifest_;
   std::optional<SavedCatalog> saved_catalog_;  // It is read only if the selection touches a table.
   TablePlan tables_;
+  std::vector<KeyspaceChange> settings_;
   ChunkTotals totals_;
   std::optional<Place> place_;  // set once it writes
   RestoreResult result_;
@@ -91,6 +95,7 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   if (!status.ok()) return status;
   if (const std::string advice = AdoptionAdvice(store_, history_, cluster->cluster_id); !advice.empty())
     options_.warn(advice);
+  if (!options_.dry_run) NoteAgeOfBackup(*cluster);
   result_.chunks = totals_.chunks;
   result_.bytes = totals_.bytes;
   return result_;
@@ -171,6 +176,7 @@ absl::Status Restoring::Plan(const ClusterInfo& cluster, LiveCatalog& catalog, b
   for (const auto& table : tables_.missing) result_.created_tables.push_back(table.name);
   for (const auto& table : tables_.live) result_.live_tables.push_back(table.name);
   result_.left_out_tables = tables_.left_out;
+  result_.unreadable_tables = tables_.unreadable;
   const Generation wanted = with_empty_keyspaces();
   for (const SavedKeyspace& keyspace : wanted.keyspaces) {
     if (std::ranges::count(cluster.keyspaces, keyspace.name, &KeyspaceInfo::name) == 0)
@@ -198,6 +204,20 @@ absl::StatusOr<Client> Restoring::Connect(const ClusterInfo& cluster,
   if (!region.ok()) return region.status();
   options_.cluster.region = *region;
   return Client::Connect(options_.cluster.OfClient());
+}
+
+// A cluster that replaces a lost one has never had a backup, so nobody would miss its refused ones. With the
+// date of this generation, the status and the alert report them as overdue.
+void Restoring::NoteAgeOfBackup(const ClusterInfo& cluster) const {
+  if (cluster.last_backup_ms != 0 || !IdOfSelection(options_.selection).empty()) return;
+  const absl::StatusOr<uint64_t> now_ms = options_.cluster.Admin().NowMs();
+  if (!now_ms.ok()) return;
+  const std::chrono::milliseconds age(*now_ms - std::min(*now_ms, manifest_.generation.made_at_ms));
+  SideBySide(cluster.nodes.size(), [&](size_t i) {
+    const NodeStatus& node = cluster.nodes[i];
+    if (node.member && node.state == "up") options_.cluster.AdminOf(node).NoteBackup(age).IgnoreError();
+    return absl::OkStatus();
+  }).IgnoreError();
 }
 
 absl::Status Restoring::AwaitRegions(const Client& client) const {
@@ -273,7 +293,7 @@ absl::Status Restoring::Verify(const ClusterInfo& cluster) {
 }
 
 // Everything that can refuse the restore comes here, before anything is written. Returns where to begin.
-absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
+absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, Client& client, LiveCatalog& catalog,
                                          const std::optional<Place>& interrupted) {
   absl::Status status = interrupted ? CheckIsNoBackupOfItself(cluster, *interrupted) : absl::OkStatus();
   const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
@@ -283,10 +303,13 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
     status = CheckOverwriteOfFormerOwner(options_, history_, manifest_.generation, cluster.cluster_id);
   if (status.ok()) status = Verify(cluster);
   if (!status.ok()) return status;
+  const std::set<std::string> occupied = OccupiedKeyspaces(client, manifest_.generation, cluster);
   WarnOfGeneration(options_, history_, manifest_.generation);
-  WarnOfSettings(options_, manifest_.generation, cluster);
+  settings_ = SettingsToRestore(options_, manifest_.generation, cluster, occupied);
   std::ranges::for_each(tables_.warnings, options_.warn);
   result_.resumed = was_begun && interrupted->overwrite == options_.overwrite;
+  if (!result_.resumed && !options_.dry_run) status = ConfirmMixing(options_, manifest_.generation, occupied);
+  if (!status.ok()) return status;
   if (result_.resumed && options_.overwrite) {
     options_.warn(
         "resuming an interrupted restore, which overwrites no key a second time. If restored keys have "
@@ -301,7 +324,7 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
 absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client, Bookmark& bookmark,
                               const std::optional<Place>& interrupted) {
   LiveCatalog catalog(client, options_.wait);
-  absl::StatusOr<Place> place = Prepare(cluster, catalog, interrupted);
+  absl::StatusOr<Place> place = Prepare(cluster, client, catalog, interrupted);
   if (!place.ok()) return place.status();
   const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(options_.cluster.Admin());
   if (!clock.ok()) return clock.status();
@@ -309,7 +332,8 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client, Bookma
     if (!bookmark.Save(*place))
       options_.warn(
           "the checkpoint of this restore cannot be saved. If it is interrupted, repeat it with --overwrite");
-    if (absl::Status made = MakeKeyspaces(options_.cluster, with_empty_keyspaces().keyspaces); !made.ok())
+    if (absl::Status made = MakeKeyspaces(options_.cluster, with_empty_keyspaces().keyspaces, settings_);
+        !made.ok())
       return made;
   }
   MergedRows rows(manifest_, on_damage_);

@@ -18,6 +18,10 @@ struct RestoreOptions {
   std::vector<CopiesInRegion> copies;  // For the keyspaces that it creates; see regions/copies.h.
   BusyWait wait;
   Progress progress = ShowNothing;
+  // Asked before keys are written into keyspaces that have some. Its error ends the restore.
+  std::function<absl::Status(const std::string& harm)> confirm = [](const std::string&) {
+    return absl::OkStatus();
+  };
   std::function<void(const std::string& sentence)> warn = [](const std::string&) {};
 };
 
@@ -31,6 +35,7 @@ struct RestoreResult {
   std::vector<std::string> created_tables;
   std::vector<std::string> live_tables;
   std::vector<std::string> left_out_tables;
+  std::vector<std::string> unreadable_tables;  // those of `left_out_tables` whose description is damaged
   uint64_t chunks = 0;
   uint64_t bytes = 0;                 // of the chunks
   bool resumed = false;               // it went on where an earlier one was interrupted
@@ -39,9 +44,10 @@ struct RestoreResult {
 };
 
 // All selected chunks are verified first: nothing is written from a generation that is damaged, nor from one
-// that does not fit into the cluster (fit.h). Keyspaces that the cluster lacks are made. A key is written if
-// it is not there, or with `overwrite` if it is another: all its siblings, with their times of expiry. Keys
-// that only the cluster has are left alone. table_plan.h says what becomes of DynamoDB tables.
+// that does not fit into the cluster (fit.h). Keyspaces that the cluster lacks are made, and empty ones get
+// the saved settings. A key is written if it is not there, or with `overwrite` if it is another: all its
+// siblings, with their times of expiry. Keys that only the cluster has are left alone. table_plan.h says what
+// becomes of DynamoDB tables.
 //
 // The next attempt goes on where this one stops. It reads what this one has written, too, and writes again
 // what is gone. The repository may be read-only.

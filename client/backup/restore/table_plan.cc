@@ -114,6 +114,10 @@ absl::Status TablePlanner::PlanAll() {
       for (const dynamodb::Index& index : saved->indexes) Drop(saved->KeyspaceOf(index));
     }
     if (status.ok()) continue;
+    if (saved.ok() && Selected(saved->keyspace()) != nullptr)
+      return absl::FailedPreconditionError("nothing was restored, because " + std::string(status.message()) +
+                                           ". To restore only other keyspaces, use --only");
+    if (!saved.ok()) plan_.unreadable.push_back(name);
     plan_.left_out.push_back(name);
     Warn(name, "is not restored: " + std::string(status.message()));
   }

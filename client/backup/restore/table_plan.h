@@ -27,12 +27,14 @@ struct TablePlan {
   std::vector<dynamodb::TableDescription> missing;  // for LiveCatalog::Publish
   std::vector<dynamodb::TableDescription> live;     // for LiveCatalog::RequestRepair
   std::vector<std::string> left_out;                // names of tables
+  std::vector<std::string> unreadable;              // those of `left_out` whose description is damaged
   std::vector<std::string> leftovers;  // Keyspaces of missing tables that may have items from elsewhere.
   std::vector<std::string> warnings;
 };
 
-// A table that cannot be restored is left out with a warning, unless the selection names it.
-// FAILED_PRECONDITION: it does name it, or `no_expiry` meets a live table with a time to live.
+// A table whose description is damaged, or whose keyspace is not selected, is left out with a warning, unless
+// the selection names it. FAILED_PRECONDITION: it does name it, the cluster has another table in the way, or
+// `no_expiry` meets a live table with a time to live.
 // UNIMPLEMENTED: a later release has described a table.
 absl::StatusOr<TablePlan> PlanTables(const TablePlanInput& input);
 

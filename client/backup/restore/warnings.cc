@@ -11,12 +11,6 @@
 namespace gyre::backup {
 namespace {
 
-std::string QuorumArgument(const std::optional<Replicas>& replicas) {
-  if (!replicas || replicas->kind() == Replicas::Kind::kQuorum) return "quorum";
-  if (replicas->kind() == Replicas::Kind::kCount) return std::to_string(replicas->count());
-  return replicas->kind() == Replicas::Kind::kOne ? "one" : "all";
-}
-
 struct SelectedKeys {
   uint64_t count = 0;
   bool whole = true;
@@ -120,27 +114,6 @@ void WarnOfCounts(const RestoreOptions& options, const History& history, const R
                  ". For those, choose an older one with --generation");
   if (!selection.prefix.empty() && counts.keys() + counts.expired == 0)
     options.warn("no selected key of this generation begins with the prefix");
-}
-
-void WarnOfSettings(const RestoreOptions& options, const Generation& generation, const ClusterInfo& cluster) {
-  if (!options.selection.as.empty()) return;
-  for (const SavedKeyspace& saved : generation.keyspaces) {
-    const auto live = std::ranges::find(cluster.keyspaces, saved.name, &KeyspaceInfo::name);
-    if (live == cluster.keyspaces.end()) continue;
-    // In the original keyspace, a difference is a deliberate change since the backup.
-    if (generation.cluster_id == cluster.cluster_id && live->id == saved.id) continue;
-    std::string flags;
-    if (live->ttl_ms != saved.ttl_ms) flags += " --ttl " + DurationArgument(saved.ttl_ms);
-    if (QuorumArgument(live->r) != QuorumArgument(saved.r)) flags += " --r " + QuorumArgument(saved.r);
-    if (QuorumArgument(live->w) != QuorumArgument(saved.w)) flags += " --w " + QuorumArgument(saved.w);
-    if (live->strict != saved.strict && !saved.linearizable())
-      flags += saved.strict ? " --strict" : " --sloppy";
-    if (flags.empty()) continue;
-    options.warn(
-        absl::StrCat("keyspace ", saved.name,
-                     " exists, and keeps its settings. For those of the backup, run: gyre keyspace set ",
-                     saved.name, flags));
-  }
 }
 
 absl::Status CheckOverwriteOfFormerOwner(const RestoreOptions& options, const History& history,

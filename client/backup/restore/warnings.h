@@ -8,8 +8,6 @@ namespace gyre::backup {
 // `generation` is the chosen one, with the selected keyspaces.
 void WarnOfGeneration(const RestoreOptions& options, const History& history, const Generation& generation);
 void WarnOfCounts(const RestoreOptions& options, const History& history, const RestoreResult& result);
-// An existing keyspace keeps its settings, and every new cluster already has the keyspace `default`.
-void WarnOfSettings(const RestoreOptions& options, const Generation& generation, const ClusterInfo& cluster);
 
 // FAILED_PRECONDITION if the target cluster would be overwritten with the values of a copy that has adopted
 // its repository, unless the operator has chosen that generation.

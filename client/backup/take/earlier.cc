@@ -86,8 +86,9 @@ class Earlier {
       NoteKeyspace(chunk);
       if (!CheckIsStored(store_, usable_, chunk).ok()) return Reject(chunk);
       if (usable_[chunk.pack].archived) return absl::OkStatus();
-      return options_.verify || usable_[chunk.pack].written > written ? verifier_.Add(chunk)
-                                                                      : absl::OkStatus();
+      const bool is_due = (chunk.pack + manifest.generation.number) % kVerifyEvery == 0;
+      return options_.verify || is_due || usable_[chunk.pack].written > written ? verifier_.Add(chunk)
+                                                                                : absl::OkStatus();
     });
     if (!walked.ok()) return walked.status();
     absl::erase_if(usable_, [&](const auto& pack) {

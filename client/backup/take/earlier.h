@@ -6,6 +6,9 @@
 
 namespace gyre::backup {
 
+// A pack that stays in use is read again by every tenth backup, so rot cannot spread to all generations.
+inline constexpr uint64_t kVerifyEvery = 10;
+
 struct EarlierOptions {
   uint32_t chunk_rows = 0;  // of the new backup
   bool verify = false;      // all chunks are read, and no sum is believed
@@ -20,7 +23,7 @@ struct EarlierOptions {
 // - is less than half in use, so that its space comes back when the generations that use it are gone, or
 // - holds several keyspaces, as those of 0.4 may. A dropped keyspace would keep the others' rows for ever.
 //
-// A pack is read only if it was changed after that generation was written.
+// A pack is read only if its turn has come, or if it was changed after that generation was written.
 absl::StatusOr<uint64_t> AddEarlierChunks(ObjectStore& store, const History& history,
                                           const EarlierOptions& options, ChunkIndex& index);
 

@@ -16,9 +16,7 @@ constexpr absl::Duration kHoldAgainWithin = absl::Hours(1);  // later, too much 
 constexpr int kRenewalsMax = 10;
 
 absl::StatusOr<Moment> NewMoment(const ClusterInfo& cluster, const TakeOptions& options) {
-  const bool linearizable =
-      std::ranges::count(cluster.keyspaces, "linearizable", &KeyspaceInfo::conflict) > 0;
-  Moment moment = {.cluster = cluster, .wants_hold = options.hold.value_or(linearizable)};
+  Moment moment = {.cluster = cluster, .wants_hold = options.hold};
   for (const NodeStatus& node : cluster.nodes) {
     if (!node.member) continue;
     const bool is_read = !node.given_up && !options.without.contains(node.id);

@@ -1,7 +1,6 @@
 // The steps of a backup, in their order.
 #include "client/backup/take/take.h"
 
-#include <absl/strings/substitute.h>
 #include <algorithm>
 #include <bit>
 
@@ -50,35 +49,27 @@ std::string AdoptionWarning(const History& history, uint64_t cluster_id) {
   }
   return "the repository now belongs to this cluster, and refuses backups of cluster " +
          ToHex(OwnerOf(history)) +
-         ". That cluster's generations expire by age, except those that its --keep counts retain. Its last "
-         "never expires: generation " +
+         ". That cluster's generations stay until you run gyre backups prune. Its last one, generation " +
          std::to_string(history.generations.back().number) +
-         " stays until you remove it with gyre backups forget";
+         ", stays until you remove it with gyre backups forget";
 }
 
-void SetRetention(const History& history, const RetentionChange& change, Generation& generation,
+void SetRetention(const History& history, const TakeOptions& options, Generation& generation,
                   std::vector<std::string>& warnings) {
   // An owner that takes its repository back must not inherit the retention of the cluster in between.
-  std::map<uint64_t, Retention> by_cluster = RetentionsByCluster(history.generations);
-  const Retention before = by_cluster.try_emplace(generation.cluster_id, history.retention()).first->second;
-  Retention& retention = generation.retention;
-  retention = change.AppliedTo(before);
-  // Whoever believes that the age is months may have lowered the counts, too.
-  if (const Retention longer = LongerOf(retention, before); change.age_in_minutes && longer != retention) {
-    const uint64_t minutes = retention.age_ms / 60'000;
-    warnings.push_back(absl::Substitute(
-        "in --keep-for $0m the unit is minutes, so the retention was not shortened. For "
-        "months write $0mo. If you mean minutes, give the same flags to gyre backups prune, or write $1s",
-        minutes, minutes * 60));
-    retention = longer;
-  }
-  if (const std::string flags = FlagsToLengthen(retention, before);
-      !flags.empty() && !history.generations.empty()) {
-    warnings.push_back(
-        "this backup has shortened the repository's retention, also for later backups. To set it back, give "
-        "the next backup" +
-        flags);
-  }
+  const Generation* last = LastOfCluster(history, generation.cluster_id);
+  if (last == nullptr || last->is_old()) last = history.Latest();
+  const bool had_one = last != nullptr && last->has_retention();
+  const Retention before = had_one ? last->retention : Retention();
+  generation.retention = options.retention.AppliedTo(before);
+  generation.retention_is_given = had_one || options.retention != RetentionChange();
+  const std::string longer = FlagsToLengthen(generation.retention, before);
+  if (!had_one || longer.empty() ||
+      options.may_shorten("This would shorten the repository's retention, which is" + longer +
+                          ", and prune the generations beyond it."))
+    return;
+  generation.retention = LongerOf(generation.retention, before);
+  warnings.push_back("the repository keeps its longer retention," + longer + ". To shorten it, add --yes");
 }
 
 std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>& nodes,
@@ -167,7 +158,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
   generation.packed_apart = true;
   generation.stops_old_prunes = true;
-  SetRetention(*history, options_.retention, generation, result_.warnings);
+  SetRetention(*history, options_, generation, result_.warnings);
   const absl::StatusOr<uint64_t> damaged = AddEarlierChunks(
       store_, *history, {generation.chunk_rows, options_.verify, options_.progress, generation.retention},
       index_);

@@ -12,6 +12,7 @@
 #include "client/cli/backup/retention_flags.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/question.h"
 
 namespace gyre::cli {
 namespace {
@@ -23,6 +24,7 @@ struct BackupFlags {
   std::vector<std::string> without;
   std::optional<uint64_t> wait_ms;
   bool no_prune = false;
+  bool sure = false;
 };
 
 absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::ObjectStore& store,
@@ -31,6 +33,10 @@ absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::Ob
   backup::TakeOptions options = flags.options;
   options.cluster = AccessOf(session);
   options.progress = ShowOn(line);
+  options.may_shorten = [&](const std::string& harm) {
+    line.Clear();
+    return Confirm(session, flags.sure, harm).ok();
+  };
   if (flags.wait_ms) options.wait = std::chrono::milliseconds(*flags.wait_ms);
   const absl::StatusOr<ClusterInfo> cluster = backup::AwaitCluster(options);
   if (!cluster.ok()) return cluster.status();
@@ -62,8 +68,6 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
                        " may have lost rows, which are in this backup only if another replica has them: run "
                        "gyre node verify");
   }
-  if (taken.wanted_hold && !taken.generation.held)
-    warnings.emplace_back("this backup is not point-in-time: a member was slow, or was restarted");
   if (taken.previous_ms && !backup::MayFollow(*taken.previous_ms, taken.generation.made_at_ms)) {
     warnings.push_back(
         "the cluster dates this backup " + backup::TimeText(taken.generation.made_at_ms) +
@@ -113,7 +117,23 @@ void PrintTaken(Session& session, const std::string& location, const backup::Tak
   PrintPruned(session, pruned, /*dry_run=*/false);
 }
 
-// A prune that fails is only a warning, because the backup is complete.
+// Not OK if the generation was stored, but is less than what was asked for.
+absl::Status ShortfallOf(const backup::TakeResult& taken) {
+  const std::string stored = absl::StrCat("generation ", taken.generation.number, " was stored, but ");
+  if (!taken.absent_region.empty()) {
+    return absl::UnavailableError(
+        stored + "only in part: it lacks the writes that had not been replicated from region " +
+        taken.absent_region + ". Take another backup when that region is back");
+  }
+  if (taken.wanted_hold && !taken.generation.held) {
+    return absl::AbortedError(
+        stored +
+        "it is not a consistent snapshot, because a member was slow or was restarted. Take "
+        "another backup, or pass --no-hold if you do not need one");
+  }
+  return absl::OkStatus();
+}
+
 void Backup(Session& session, const BackupFlags& flags) {
   const std::unique_ptr<backup::ObjectStore> store =
       OpenOrFail(session, flags.location, flags.passphrase, /*create=*/true);
@@ -123,11 +143,15 @@ void Backup(Session& session, const BackupFlags& flags) {
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
   std::vector<std::string> warnings = WarningsOf(*taken);
   absl::StatusOr<backup::PruneResult> pruned = backup::PruneResult();
-  // An earlier generation, also one in part, may have the last copy of the absent region's writes.
-  if (!flags.no_prune && taken->absent_region.empty()) pruned = backup::Prune(*store, {.now = absl::Now()});
+  // An earlier generation, also one in part, may have the last copy of the absent region's writes. It may
+  // also be the last consistent snapshot.
+  const absl::Status shortfall = ShortfallOf(*taken);
+  if (!flags.no_prune && shortfall.ok())
+    pruned = backup::Prune(*store, {.only_owner = !flags.sure, .now = absl::Now()});
+  absl::Status prune_status;
   if (!pruned.ok()) {
-    warnings.push_back("the backup is complete, but pruning failed: " +
-                       std::string(pruned.status().message()));
+    prune_status = absl::AbortedError("the backup is complete, but pruning failed: " +
+                                      std::string(pruned.status().message()));
     pruned = backup::PruneResult();
   }
   warnings.insert(warnings.end(), pruned->warnings.begin(), pruned->warnings.end());
@@ -139,11 +163,8 @@ void Backup(Session& session, const BackupFlags& flags) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
   }
   PrintTaken(session, flags.location, *taken, *pruned, warnings);
-  if (taken->absent_region.empty()) return;
-  session.FailHere(absl::UnavailableError(absl::StrCat(
-      "generation ", taken->generation.number,
-      " was stored, but only in part: it lacks the writes that had not been replicated from region ",
-      taken->absent_region, ". Take another backup when that region is back")));
+  if (!shortfall.ok()) session.FailHere(shortfall);
+  if (!prune_status.ok()) session.FailHere(prune_status);
 }
 
 }  // namespace
@@ -167,23 +188,22 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
               "for a node that is down at the start, and 5m for one that fails later");
   command.add_flag("--verify", options.verify,
                    "Also reread unchanged data, in the repository and on the nodes");
-  CLI::Option* const hold = command.add_flag_callback(
-      "--hold", [&options] { options.hold = true; },
-      "Pause writes for up to a second, for a consistent snapshot (default if a keyspace is linearizable)");
-  command
-      .add_flag_callback(
-          "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
-      ->excludes(hold);
+  command.add_flag(
+      "--hold,!--no-hold", options.hold,
+      "Pause writes for up to a second, for a consistent snapshot (default), or never pause them");
   command.add_flag("--adopt", options.adopt,
                    "Make this cluster the repository's owner; needed once after replacing a cluster");
   AddRetention(command, options.retention);
   command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
+  command.add_flag("--yes", flags->sure,
+                   "Allow a shorter retention, and pruning the generations of a former owner");
   Explain(command,
           "The cluster keeps serving requests during a backup. A directory path refers to the machine where "
           "you run gyre, and is created if needed. Each run adds a generation: a complete backup that shares "
           "unchanged data with earlier ones. If a run is interrupted, repeat the command to resume.\n"
           "\n"
-          "Old generations are then pruned. The repository saves all --keep options. gyre cluster restore "
+          "Once you have given a --keep option, old generations are then pruned. The repository saves those "
+          "options. gyre cluster restore "
           "brings the data back, and gyre help environment lists the variables for S3.",
           {{"Take a backup, and check that it can be read",
             "gyre cluster backup ./backups\n"

@@ -19,9 +19,6 @@ backup::Progress ShowOn(ProgressLine& line) {
 
 std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location,
                                                 const PassphraseFlags& passphrase, bool create) {
-  if (location == "-")
-    session.Warn(
-        "a repository cannot be stdin or stdout, so - names a directory; write ./- if you mean that");
   const absl::StatusOr<backup::Unlocking> unlocking = UnlockingOf(session, passphrase);
   absl::StatusOr<std::unique_ptr<backup::ObjectStore>> store =
       unlocking.ok() ? backup::OpenRepository(location, create, *unlocking) : unlocking.status();

@@ -14,7 +14,6 @@
 #include "client/backup/store/command_output.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
 #include "proto/support/numbers/number_text.h"
 
@@ -103,7 +102,7 @@ absl::StatusOr<std::string> PassphraseOf(const PassphraseFlags& flags, bool is_n
     return PassphraseIn(ReadInput(flags.file, 4 * kPassphraseBytesMax), "the passphrase file " + flags.file,
                         is_new);
   if (!flags.command.empty()) return PassphraseOfCommand(flags.command, is_new);
-  if (!SomebodyCanBeAsked()) {
+  if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
     return absl::InvalidArgumentError(
         "an encrypted repository needs a passphrase, and there is no terminal to ask for it; give --" +
         prefix + "passphrase-file or --" + prefix + "passphrase-command");

@@ -18,6 +18,8 @@
 namespace gyre::cli {
 namespace {
 
+constexpr char kNoRetention[] = "all generations are kept, because no backup was given a --keep option";
+
 struct RepositoryFlags {
   std::string location;
   PassphraseFlags passphrase;
@@ -108,6 +110,7 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
     for (const backup::Generation& each : history.generations)
       generations.push_back(GenerationJson(each, repository.last_copies[each.number]));
     session.Print(Json{{"generations", generations},
+                       {"prunes", history.has_retention()},
                        {"keep", history.retention().count},
                        {"keep_for_ms", history.retention().age_ms},
                        {"keep_daily", history.retention().daily},
@@ -117,7 +120,7 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
   } else {
     PrintGenerations(session, history, flags.keyspaces);
     PrintLastCopies(session, repository);
-    session.PrintWrapped(RetentionText(history.retention()));
+    session.PrintWrapped(history.has_retention() ? RetentionText(history.retention()) : kNoRetention);
   }
   for (const auto& [number, why] : history.damaged)
     session.FailHere(absl::DataLossError(absl::StrCat("generation ", number, " cannot be restored: ", why)));
@@ -159,7 +162,7 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));
   if (const std::string longer = backup::FlagsToLengthen(repository.history.retention(), retention);
-      !longer.empty()) {
+      !longer.empty() && repository.history.has_retention()) {
     pruned->warnings.push_back(
         "these flags apply to this prune only, and each backup without --no-prune keeps less. To make the "
         "repository remember them, run: gyre cluster backup " +
@@ -173,7 +176,9 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   } else {
     if (pruned->removed.empty() && pruned->trimmed.empty())
       session.PrintWrapped((session.terminal ? "nothing to remove: " : "no generation goes: ") +
-                           RetentionText(retention));
+                           (repository.history.has_retention() || flags.retention != backup::RetentionChange()
+                                ? RetentionText(retention)
+                                : kNoRetention));
     PrintPruned(session, *pruned, flags.dry_run);
     PrintLastCopies(session, repository);
     for (const std::string& warning : pruned->warnings) session.Note("warning: " + warning);
@@ -188,7 +193,7 @@ absl::Status CheckRetentionLasts(const backup::History& history, const std::vect
   std::erase_if(after.generations, [&](const backup::Generation& each) {
     return std::ranges::count(forgotten, each.number) > 0;
   });
-  if (after.generations.empty() ||
+  if (after.generations.empty() || !history.has_retention() ||
       backup::LongerOf(after.retention(), history.retention()) == after.retention())
     return absl::OkStatus();
   return absl::FailedPreconditionError("no other generation records that " +
@@ -216,10 +221,9 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
     if (planned.ok() && !planned->unresumable.empty())
       question += "An interrupted restore needs " + GenerationsText(planned->unresumable) + ". ";
   }
-  question += "Remove " + GenerationsText(flags.forget) + " for good?";
-  if (!flags.sure && !SomebodyCanBeAsked()) return session.FailUsage(question + " Then add --yes");
-  if (!flags.sure && !Agrees(Escaped(question, /*keeps_layout=*/false)))
-    return session.Fail(kOtherFailure, "CANCELLED", "nothing was removed");
+  if (!ConfirmOrFail(session, flags.sure,
+                     question + "This would remove " + GenerationsText(flags.forget) + " for good."))
+    return;
   options.dry_run = false;
   options.now = absl::Now();
   const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
@@ -278,7 +282,8 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   AddRetention(prune, flags->retention);
   prune.add_flag("--dry-run", flags->dry_run, "Only show what would be removed");
   Explain(prune,
-          "Every backup prunes automatically. The --keep options given to this command are not saved. The "
+          "Once the repository has a retention, every backup prunes automatically. The --keep options given "
+          "to this command are not saved. The "
           "last copy of a keyspace is never pruned, but the other keyspaces are removed from its generation.",
           {{"See what a shorter history would remove",
             "gyre backups prune ./backups --keep 3 --keep-for 1d --dry-run"}});
@@ -287,7 +292,7 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   forget.add_option("NUMBER", flags->forget, "The generations to remove")
       ->required()
       ->transform(WholeNumber(0, UINT32_MAX));
-  forget.add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  AddYes(forget, flags->sure);
   Explain(
       forget,
       "This cannot be undone, and can remove the last copy of a keyspace. The command asks for confirmation.",

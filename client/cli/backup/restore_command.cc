@@ -108,22 +108,19 @@ void ForgetRestoredContexts(const Session& session, const absl::StatusOr<backup:
   }
 }
 
-// Every command that reads or writes keys goes by -k, so an operator may expect that of a restore, too.
-// Returns false if the operator has declined.
-bool ConfirmAllKeyspaces(Session& session, const backup::RestoreOptions& options, bool sure) {
+// Every command that reads or writes keys goes by -k, and so does a restore unless it names something else.
+void SelectKeyspaceOfSession(const Session& session, backup::Selection& selection) {
   const bool names_keyspace = session.has_keyspace_option || session.keyspace != "default";
-  if (!names_keyspace || !options.selection.only.empty() || !options.selection.table.empty()) return true;
-  session.Warn("all keyspaces of the backup are restored, regardless of -k; to choose one, use --only " +
-               session.keyspace);
-  if (sure || !options.overwrite || options.dry_run || !SomebodyCanBeAsked() ||
-      Agrees("Revert the keys of all keyspaces to their values in the backup?"))
-    return true;
-  session.Fail(kOtherFailure, "CANCELLED", "nothing was restored");
-  return false;
+  if (!names_keyspace || !selection.only.empty() || !selection.table.empty()) return;
+  selection.only = {session.keyspace};
+  if (!session.has_keyspace_option)
+    session.Note("only keyspace " + session.keyspace +
+                 " is restored, because the profile, GYRE_KEYSPACE or the shell selects it");
 }
 
 void Restore(Session& session, const std::string& location, const PassphraseFlags& passphrase,
-             backup::RestoreOptions options) {
+             backup::RestoreOptions options, bool sure) {
+  SelectKeyspaceOfSession(session, options.selection);
   const std::unique_ptr<backup::ObjectStore> store =
       OpenOrFail(session, location, passphrase, /*create=*/false);
   if (store == nullptr) return;
@@ -134,6 +131,10 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   options.warn = [&](const std::string& sentence) {
     line.Clear();
     session.Warn(warnings.emplace_back(sentence));
+  };
+  options.confirm = [&](const std::string& harm) {
+    line.Clear();
+    return Confirm(session, sure, harm);
   };
   bool is_announced = false;
   options.wait.pause = [&](absl::Duration time, const absl::Status& why) {
@@ -156,6 +157,11 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   }
   WarnOfResult(session, options, *restored);
   if (!restored->crossed.ok()) session.FailHere(restored->crossed);
+  if (!restored->unreadable_tables.empty()) {
+    session.FailHere(absl::DataLossError(
+        "the descriptions of these tables are damaged, so try another generation for them: " +
+        absl::StrJoin(restored->unreadable_tables, ", ")));
+  }
   if (restored->skipped.empty()) return;
   session.FailHere(absl::DataLossError(
       "keys in the ranges that were skipped may be missing or outdated. A restore of another generation adds "
@@ -231,23 +237,25 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
       "How long to wait if the cluster is overloaded, or replication to another region stalls (default: 5m)");
   command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
   const auto sure = std::make_shared<bool>(false);
-  command.add_flag("--yes", *sure, "Do not ask for confirmation if --overwrite is combined with -k");
+  AddYes(command, *sure);
   command.add_flag("--skip-damaged", options->skip_damaged,
                    "Continue past damage in the backup, list it, and exit with 1");
   Explain(command,
           "The cluster may be the original or a new one. Missing keyspaces are created, and missing keys are "
           "written. Keys that exist keep their values unless you give --overwrite. Keys that are not in the "
-          "backup are never deleted. If a restore is interrupted, repeat the command to resume.",
-          {{"Restore missing keys from the newest backup", "gyre cluster restore ./backups"},
+          "backup are never deleted. The command asks for confirmation before it writes into a keyspace that "
+          "has keys. With -k, it restores only that keyspace. If a restore is interrupted, repeat the "
+          "command to resume.",
+          {{"Restore missing keys from the newest backup", "gyre cluster restore ./backups --yes"},
            {"See what that would change", "gyre cluster restore ./backups --dry-run"},
            {"Revert the keys of one keyspace to their values in an older generation",
             "gyre backups list ./backups\n"
-            "gyre cluster restore ./backups --generation 2 --only orders --overwrite"},
+            "gyre cluster restore ./backups --generation 2 --only orders --overwrite --yes"},
            {"Restore a keyspace beside the original, to compare them",
             "gyre cluster restore ./backups --only orders --as orders-restored"}});
   command.callback([&session, location, passphrase, options, wait_ms, sure] {
     if (*wait_ms) options->wait.limit = absl::Milliseconds(**wait_ms);
-    if (ConfirmAllKeyspaces(session, *options, *sure)) Restore(session, *location, *passphrase, *options);
+    Restore(session, *location, *passphrase, *options, *sure);
   });
 }
 

@@ -25,26 +25,28 @@ constexpr CalendarCount kCalendarCounts[] = {
 void AddRetention(CLI::App& command, backup::RetentionChange& change) {
   constexpr int kCountMax = 1'000'000;
   command
-      .add_option("--keep", change.count,
-                  "Keep this many recent backups, called generations (default: the repository's setting, "
-                  "initially 7)")
+      .add_option(
+          "--keep", change.count,
+          "Keep this many recent backups, called generations (default: the repository's setting, or else 7)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, kCountMax));
   const auto take_age = [&change](const std::string& text) {
+    if (text.ends_with('m'))
+      throw CLI::ValidationError("--keep-for",
+                                 "m could mean minutes or months; write mo for months, or use h or s");
     change.age_ms = ParseKeepFor(text);
     if (!change.age_ms) throw CLI::ValidationError("--keep-for", "must be like 12h, 7d, 2w, 6mo or 1y");
-    change.age_in_minutes = text.ends_with('m') && *change.age_ms > 0;
   };
   command
       .add_option_function<std::string>("--keep-for", take_age,
                                         "Also keep generations younger than this, such as 2w, 6mo or 1y "
-                                        "(default: the repository's setting, initially 7d)")
+                                        "(default: the repository's setting, or else 7d)")
       ->type_name("DURATION");
   for (const CalendarCount& each : kCalendarCounts) {
     command
         .add_option(each.flag, change.*each.given,
                     absl::StrCat("Also keep one generation for each of this many ", each.period,
-                                 "s (default: the repository's setting, initially 0)"))
+                                 "s (default: the repository's setting, or else 0)"))
         ->type_name("COUNT")
         ->transform(WholeNumber(0, kCountMax));
   }

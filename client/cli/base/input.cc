@@ -66,6 +66,12 @@ absl::StatusOr<std::string> ReadInput(const std::string& path, size_t bytes_max)
   return bytes;
 }
 
+bool IsFileAtRest(const std::string& path) {
+  struct stat about = {};
+  if (path == "-" || path == "/dev/stdin") return fstat(STDIN_FILENO, &about) == 0 && S_ISREG(about.st_mode);
+  return stat(path.c_str(), &about) == 0 && !S_ISFIFO(about.st_mode);
+}
+
 void KeepStdinForCommands() { stdin_has_commands = true; }
 
 absl::Status MayRead(int file) {

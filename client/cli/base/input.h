@@ -17,4 +17,7 @@ void KeepStdinForCommands();
 // what to do.
 absl::Status MayRead(int file);
 
+// False for a pipe, and for any stdin but a regular file. If those are empty, their writer may have failed.
+bool IsFileAtRest(const std::string& path);
+
 }  // namespace gyre::cli

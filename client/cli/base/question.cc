@@ -1,6 +1,7 @@
 // Reads a yes or a no from the terminal.
 #include "client/cli/base/question.h"
 
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <unistd.h>
 
@@ -8,13 +9,12 @@
 #include "client/cli/base/text.h"
 
 namespace gyre::cli {
+namespace {
 
-bool SomebodyCanBeAsked() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
-
-// Of the person at the terminal, wherever stdin comes from.
+// Only a line that begins with y is a yes.
 bool Agrees(const std::string& question) {
   std::fflush(stdout);  // what the question is about may go through a pipe
-  std::fputs((Escaped(question, /*keeps_layout=*/true) + " [y/N] ").c_str(), stderr);
+  std::fputs((Escaped(question, /*keeps_layout=*/false) + " [y/N] ").c_str(), stderr);
   std::FILE* const terminal = std::fopen("/dev/tty", "re");
   if (terminal == nullptr) return false;
   const int first = std::fgetc(terminal);
@@ -23,16 +23,29 @@ bool Agrees(const std::string& question) {
   return first == 'y' || first == 'Y';
 }
 
-bool ConfirmLoss(Session& session, const std::string& question) {
-  if (session.json || !SomebodyCanBeAsked()) {
-    session.FailUsage(
-        "nothing was changed. This cannot be undone, and there is no terminal to ask for confirmation: read "
-        "what may be lost, then repeat this with --yes");
-    return false;
-  }
-  if (Agrees(question + " This cannot be undone.")) return true;
-  session.Fail(kOtherFailure, "CANCELLED", "nothing was changed");
-  return false;
+}  // namespace
+
+CLI::Option* AddYes(CLI::App& command, bool& sure) {
+  return command.add_flag("--yes", sure, "Do not ask for confirmation");
+}
+
+bool CanAsk(const Session& session) {
+  return !session.json && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
+}
+
+absl::Status Confirm(const Session& session, bool sure, const std::string& harm) {
+  if (sure) return absl::OkStatus();
+  if (!CanAsk(session))
+    return absl::InvalidArgumentError(harm +
+                                      " Nothing was changed; to go ahead, repeat the command with --yes");
+  return Agrees(session.labels.InText(harm) + " Go ahead?") ? absl::OkStatus()
+                                                            : absl::CancelledError("nothing was changed");
+}
+
+bool ConfirmOrFail(Session& session, bool sure, const std::string& harm) {
+  const absl::Status status = Confirm(session, sure, harm);
+  if (!status.ok()) session.FailHere(status);
+  return status.ok();
 }
 
 }  // namespace gyre::cli

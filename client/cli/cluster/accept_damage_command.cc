@@ -57,7 +57,9 @@ void AcceptDamage(Session& session, const AcceptDamageFlags& flags) {
   } else if (!flags.sure) {
     session.Print(json);
   }
-  if (!flags.sure && !ConfirmLoss(session, "Continue without the unreadable rows?")) return;
+  if (!ConfirmOrFail(session, flags.sure,
+                     "The node would continue without its unreadable rows. This cannot be undone."))
+    return;
 
   if (const absl::Status status = session.AdminOf(node->address).AcceptDamage(node->id); !status.ok())
     return session.Fail(status, Effect::kWrite);
@@ -77,7 +79,7 @@ void AddAcceptDamageCommand(CLI::App& cluster, Session& session) {
   command->add_option("NODE", flags->node, "The damaged node's name, id or address")
       ->required()
       ->transform(NodeName());
-  command->add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  AddYes(*command, flags->sure);
   Explain(*command,
           "A node normally repairs damage from the other replicas. If some keys have no other replica, the "
           "node waits for this command, which shows what may be lost and asks for confirmation.",

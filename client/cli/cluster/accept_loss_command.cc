@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/base/help.h"
+#include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 
 namespace gyre::cli {
@@ -15,19 +16,24 @@ void AcceptLoss(Session& session, bool sure) {
   const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   std::vector<std::string> closed;
+  std::vector<std::string> addresses;
   for (const NodeStatus& node : info->nodes) {
     if (!node.closed || node.state != "up") continue;
     closed.push_back(node.id);
-    const absl::Status status = sure ? session.AdminOf(node.address).AcceptLoss() : absl::OkStatus();
-    // The vote of the one before may have been enough for it.
-    if (!status.ok() && !absl::IsFailedPrecondition(status)) return session.Fail(status, Effect::kWrite);
+    addresses.push_back(node.address);
   }
   const std::string names = absl::StrJoin(closed, ", ");
-  if (!sure && !closed.empty()) {
-    return session.FailUsage(
-        "closed: " + names +
-        ". Continuing may undo acknowledged writes of linearizable keys, so that a lock has two holders or a "
-        "counter reverts. Stop the programs that rely on them, then repeat this with --yes");
+  if (!closed.empty() &&
+      !ConfirmOrFail(
+          session, sure,
+          "These nodes are closed: " + names +
+              ". Continuing may undo acknowledged writes of linearizable keys, so that a lock has two "
+              "holders or a counter reverts. First stop the programs that rely on them."))
+    return;
+  for (const std::string& address : addresses) {
+    const absl::Status status = session.AdminOf(address).AcceptLoss();
+    // The vote of the one before may have been enough for it.
+    if (!status.ok() && !absl::IsFailedPrecondition(status)) return session.Fail(status, Effect::kWrite);
   }
   if (session.json) return session.Print(Json{{"accepted", closed}});
   session.Say(closed.empty() ? "no node is closed: there is no loss to accept"
@@ -40,7 +46,7 @@ void AddAcceptLossCommand(CLI::App& cluster, Session& session) {
   CLI::App* command = cluster.add_subcommand(
       "accept-loss", "Make linearizable keys available again after most of their replicas were lost");
   const auto sure = std::make_shared<bool>(false);
-  command->add_flag("--yes", *sure, "Accept the loss, instead of only describing it");
+  AddYes(*command, *sure);
   Explain(*command,
           "If most replicas of a linearizable key lose their disks, its latest value may be gone, so "
           "requests for it fail. This command makes such keys available again, with the surviving values. A "

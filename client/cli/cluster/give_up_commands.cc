@@ -134,7 +134,10 @@ void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
   if (!preview.ok()) return session.Fail(preview.status(), Effect::kRead);
   if (!session.json) PrintPreview(session, *info, *preview);
   if (session.json && !flags.sure) session.Print(GiveUpJson(*preview, /*applied=*/false));
-  if (!flags.sure && !ConfirmLoss(session, flags.take_over ? "Take over?" : "Declare permanently dead?"))
+  if (!ConfirmOrFail(session, flags.sure,
+                     flags.take_over
+                         ? "All other nodes would be excluded from the cluster. This cannot be undone."
+                         : "These nodes would be declared permanently dead. This cannot be undone."))
     return;
 
   auto done = ask(Deciding::kApply);
@@ -159,7 +162,7 @@ void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
 
 void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<GiveUpFlags>& flags,
                  const std::string& details, const Example& example) {
-  command.add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  AddYes(command, flags->sure);
   Explain(command,
           details +
               "\n\nA region that is only disconnected continues to acknowledge writes, and this command "

@@ -46,13 +46,14 @@ std::string CopiesOrN(const KeyspaceInfo& keyspace) {
   return keyspace.copies.empty() ? std::to_string(keyspace.n) : CopiesText(RingCopiesOf(keyspace.copies));
 }
 
-std::optional<uint64_t> TtlMsOf(const Session& session, const std::string& text) {
+std::optional<uint64_t> TtlMsOf(const std::string& text) {
   if (text.empty()) return std::nullopt;
   const auto ttl = ParseDuration(text);
   if (!ttl) throw CLI::ValidationError("--ttl", "must be like 30s, 5m, 1h or 7d; 0s: never");
   if (ttl->count() > 0 && *ttl < std::chrono::seconds(1)) {
-    session.Warn("--ttl " + text +
-                 " is less than a second, so values expire almost at once; the unit for minutes is m");
+    throw CLI::ValidationError(
+        "--ttl",
+        text + " is less than a second, so values would expire almost at once; the unit for minutes is m");
   }
   return static_cast<uint64_t>(ttl->count());
 }
@@ -141,13 +142,13 @@ void WarnOfTooFewNodes(Session& session, const KeyspaceInfo& keyspace, bool n_is
                             members == 1 ? " replica" : " replicas", " until you add nodes"));
 }
 
-// For create --if-not-exists. Prints the keyspace as it is, and warns of each setting that differs from
-// `wanted`.
+// For create --if-not-exists. Prints the keyspace as it is, and warns of each changeable setting that differs
+// from `wanted`.
 void TellExisting(Session& session, KeyspaceInfo wanted) {
-  const auto info = session.ClusterStatus();
-  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  const auto found = std::ranges::find(info->keyspaces, wanted.name, &KeyspaceInfo::name);
-  if (found == info->keyspaces.end()) {
+  const auto keyspaces = session.Admin().Keyspaces();
+  if (!keyspaces.ok()) return session.Fail(keyspaces.status(), Effect::kRead);
+  const auto found = std::ranges::find(*keyspaces, wanted.name, &KeyspaceInfo::name);
+  if (found == keyspaces->end()) {
     return session.Fail(kOtherFailure, "ABORTED",
                         "keyspace " + wanted.name + " is being created or dropped; run the command again");
   }
@@ -167,11 +168,18 @@ void TellExisting(Session& session, KeyspaceInfo wanted) {
     const std::string asked = wants.value(field.key(), Json("none")).dump();
     if (actual != asked) differences.push_back(absl::StrCat(field.key(), " is ", actual, ", not ", asked));
   }
-  if (!differences.empty()) {
-    session.Warn(absl::StrCat("keyspace ", wanted.name, " exists with other settings, and was not changed: ",
-                              absl::StrJoin(differences, "; ")));
+  const std::string other =
+      absl::StrCat("keyspace ", wanted.name,
+                   " exists with other settings, and was not changed: ", absl::StrJoin(differences, "; "));
+  if (found->conflict != wanted.conflict || found->partition_until != wanted.partition_until ||
+      found->partition_bytes != wanted.partition_bytes) {
+    return session.FailHere(absl::AlreadyExistsError(
+        other + ". Its conflict rule and partitioning cannot change, so choose another name"));
   }
-  Told(session, KeyspaceResult{.keyspace = *found, .layout_epoch = info->layout_epoch});
+  if (!differences.empty()) session.Warn(other);
+  // Only an operator may ask for the layout.
+  const uint64_t epoch = session.json ? session.ClusterStatus().value_or(ClusterInfo()).layout_epoch : 0;
+  Told(session, KeyspaceResult{.keyspace = *found, .layout_epoch = epoch});
 }
 
 void List(Session& session) {
@@ -241,7 +249,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       ->transform(WholeNumber(1, 256))
       ->excludes(until, encoded);
   create->add_flag("--if-not-exists", flags->if_not_exists,
-                   "Succeed if the keyspace exists, and warn if its settings differ");
+                   "Succeed if the keyspace exists with the same conflict rule and partitioning");
   Explain(
       *create,
       "When two clients write one key at the same time, --conflict decides:\n"
@@ -265,7 +273,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
     made.r = ReplicasOf("--r", flags->r);
     made.w = ReplicasOf("--w", flags->w);
     made.conflict = flags->conflict;
-    made.ttl_ms = TtlMsOf(session, flags->ttl).value_or(0);
+    made.ttl_ms = TtlMsOf(flags->ttl).value_or(0);
     made.strict = flags->strict;
     made.partition_until = encoded->count() > 0
                                ? BytesOfBase64("--partition-until-base64", flags->partition_until)
@@ -305,44 +313,45 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
           ""));
   set->callback([&session, flags, strict] {
     if (flags->r.empty() && flags->w.empty() && flags->ttl.empty() && strict->count() == 0)
-      session.Warn("no setting was given, so nothing changes; add --r, --w, --ttl, --strict or --sloppy");
+      throw CLI::RequiredError("at least one of --r, --w, --ttl, --strict, --sloppy");
     Told(session, session.Admin().SetKeyspace(
                       {.name = flags->name,
                        .r = ReplicasOf("--r", flags->r),
                        .w = ReplicasOf("--w", flags->w),
-                       .ttl_ms = TtlMsOf(session, flags->ttl),
+                       .ttl_ms = TtlMsOf(flags->ttl),
                        .strict = strict->count() > 0 ? std::optional(flags->strict) : std::nullopt}));
   });
 }
 
-void WarnOfGatewayKeyspace(const Session& session, const std::string& name) {
-  const std::string used = "the DynamoDB gateway uses keyspace " + name;
-  if (name == dynamodb::kCatalogKeyspace) {
-    session.Warn(used + " for the descriptions of all tables. Without it, they work only after a restore");
-  } else if (name == dynamodb::kStreamsKeyspace) {
-    session.Warn(used +
-                 " for all streams. Without it, tables with a stream refuse writes until you stop the "
-                 "gateways, and run gyre-dynamodb --mend-indexes --new-streams");
-  } else if (name.starts_with(std::string(dynamodb::kCatalogKeyspace) + ".")) {
-    session.Warn(used +
-                 " for a table or an index. Without it, that table fails. To remove a table or an index, use "
-                 "DeleteTable or UpdateTable instead");
+// A further sentence, with a space before it; empty for an ordinary keyspace.
+std::string HarmToGateway(const std::string& name) {
+  const std::string used = " The DynamoDB gateway uses it for ";
+  if (name == dynamodb::kCatalogKeyspace)
+    return used + "the descriptions of all tables. Without it, they work only after a restore.";
+  if (name == dynamodb::kStreamsKeyspace) {
+    return used +
+           "all streams. Without it, tables with a stream refuse writes until you stop the gateways, and run "
+           "gyre-dynamodb --mend-indexes --new-streams.";
   }
+  if (!name.starts_with(std::string(dynamodb::kCatalogKeyspace) + ".")) return "";
+  return used +
+         "a table or an index. Without it, that table fails. To remove a table or an index, use DeleteTable "
+         "or "
+         "UpdateTable instead.";
 }
 
 void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
   const auto flags = std::make_shared<KeyspaceFlags>();
   CLI::App* drop = keyspace.add_subcommand("drop", "Delete a keyspace and all its keys");
   drop->add_option("NAME", flags->name, "The keyspace to delete")->required();
-  drop->add_flag("--yes", flags->sure, "Do not ask for confirmation");
-  Explain(*drop, "This cannot be undone. The command asks for confirmation, but only on a terminal.",
+  AddYes(*drop, flags->sure);
+  Explain(*drop, "This cannot be undone. The command asks for confirmation.",
           {{"Drop a keyspace", "gyre keyspace create scratch\ngyre keyspace drop scratch --yes"}});
   drop->callback([&session, flags] {
-    WarnOfGatewayKeyspace(session, flags->name);
-    // Scripts have no terminal, and go on as ever.
-    if (!flags->sure && SomebodyCanBeAsked() &&
-        !Agrees("Drop keyspace \"" + flags->name + "\" and all keys in it?"))
-      return session.Fail(kOtherFailure, "CANCELLED", "nothing was dropped");
+    if (!ConfirmOrFail(session, flags->sure,
+                       "This would drop keyspace \"" + flags->name + "\" and all keys in it." +
+                           HarmToGateway(flags->name)))
+      return;
     const auto dropped = session.Admin().DropKeyspace(flags->name);
     if (!dropped.ok()) return session.Fail(dropped.status(), Effect::kWrite);
     session.ForgetContextsIn(flags->name);

@@ -16,6 +16,7 @@
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
+#include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/advice.h"
@@ -271,7 +272,7 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch,
   }
 }
 
-void Apply(Session& session, const std::string& path, bool wait, bool force) {
+void Apply(Session& session, const std::string& path, bool wait, bool force, bool sure) {
   const absl::StatusOr<std::string> text = ReadInput(path, /*bytes_max=*/64 << 20);
   if (!text.ok()) return session.FailUsage(std::string(text.status().message()));
   const auto plan = PlanFromJson(*text);
@@ -281,6 +282,10 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
   if (current.ok() && !current->warnings.empty()) {
     if (session.terminal) session.ClusterStatus().IgnoreError();  // for the nodes' names
     for (const std::string& warning : current->warnings) session.Warn(warning);
+  }
+  if (current.ok() && current->hash == plan->hash) {
+    if (absl::Status status = ConfirmRisks(session, sure, *current); !status.ok())
+      return session.FailHere(status);
   }
   const auto epoch = session.Admin().Apply(*plan, force);
   if (!epoch.ok()) return session.Fail(epoch.status(), Effect::kWrite);
@@ -310,10 +315,10 @@ void ExplainPlan(CLI::App& plan) {
                       "apply. One plan may have several changes.\n\n"
                       "To add or replace a node, first start the new one. Give it the settings of a member, "
                       "but its own name and addresses, and an empty data directory. Its seeds are the peer "
-                      "addresses of members, and its cluster.bootstrap_expect must not be 1. For example, "
+                      "addresses of members. Do not set its cluster.bootstrap_expect to 1. For example, "
                       "with three members running on this machine:\n"
                       "  gyred --node.name=node-4 --node.data_dir=node-4 --cluster.seeds=127.0.0.1:7401 \\\n"
-                      "    --cluster.bootstrap_expect=3 --listen.client=127.0.0.1:7430 \\\n"
+                      "    --listen.client=127.0.0.1:7430 \\\n"
                       "    --listen.peer=127.0.0.1:7431 --listen.http=127.0.0.1:7432\n"
                       "In a cluster from deploy/local, run deploy/local add instead. Continue when gyre "
                       "cluster status lists the new node.\n\n") +
@@ -374,6 +379,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
     std::string file;
     bool wait = false;
     bool force = false;
+    bool sure = false;
   };
   CLI::App* apply = cluster.add_subcommand("apply", "Apply a plan, and start moving data");
   const auto how = std::make_shared<ApplyFlags>();
@@ -382,16 +388,18 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   apply->add_flag("--wait", how->wait, "Wait until all data has moved. You can then stop removed nodes");
   apply->add_flag("--force", how->force,
                   "Accept losing keys stored only on dead nodes that the plan removes");
+  AddYes(*apply, how->sure);
   Explain(
       *apply,
       "Reads and writes continue while data moves. gyre cluster moves shows the progress, and can pause or "
       "abort it. Ctrl-C only ends the wait.\n"
+      "It asks for confirmation if the data would not fit, or if keys would be less protected.\n"
       "If members or keyspaces have changed since the plan was made, the plan is rejected: create a new one.",
       {{"Add node-4",
         "gyre cluster plan --add node-4 --out plan.json\n"
         "gyre cluster apply plan.json --wait",
         Given::kNewNode}});
-  apply->callback([&session, how] { Apply(session, how->file, how->wait, how->force); });
+  apply->callback([&session, how] { Apply(session, how->file, how->wait, how->force, how->sure); });
 }
 
 }  // namespace gyre::cli

@@ -3,8 +3,10 @@
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_format.h>
+#include <absl/strings/str_join.h>
 
 #include "client/admin/cluster_ring.h"
+#include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
 #include "ring/node_names.h"
 #include "server/console/words.h"
@@ -103,6 +105,11 @@ void PrintPlan(const Session& session, const ClusterPlan& plan) {
   for (const std::string& warning : plan.warnings) session.Warn(warning);
   session.PrintSentences("may be lost (cluster apply refuses, unless --force is given)", plan.loss);
   session.PrintSentences("obstacles (the rebalance would stand still)", plan.obstacles);
+}
+
+absl::Status ConfirmRisks(const Session& session, bool sure, const ClusterPlan& plan) {
+  return Confirm(session, sure || plan.risks.empty(),
+                 "This plan endangers data: " + absl::StrJoin(plan.risks, "; ") + ".");
 }
 
 }  // namespace gyre::cli

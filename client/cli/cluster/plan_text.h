@@ -7,4 +7,7 @@ namespace gyre::cli {
 
 void PrintPlan(const Session& session, const ClusterPlan& plan);
 
+// Confirm (question.h) for the plan's risks. OK if it has none.
+absl::Status ConfirmRisks(const Session& session, bool sure, const ClusterPlan& plan);
+
 }  // namespace gyre::cli

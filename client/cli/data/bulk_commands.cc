@@ -11,6 +11,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
+#include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/data/many_keys.h"
@@ -218,7 +219,7 @@ void AddRangeCommand(CLI::App& app, Session& session) {
           ->excludes(keys, count);
   CLI::Option* erase = range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")
                            ->excludes(keys, count, latest, sum);
-  range->add_flag("--yes", flags->sure, "Do not ask for confirmation")->needs(erase);
+  AddYes(*range, flags->sure)->needs(erase);
   range->add_option("-w", flags->w, kWriteQuorumHelp)->type_name("COUNT")->check(NotEmpty())->needs(erase);
   Explain(*range,
           "The keyspace must have partitions: create it with gyre keyspace create orders --partition-until "

@@ -5,6 +5,7 @@
 #include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/data/many_keys.h"
@@ -114,7 +115,7 @@ std::optional<KeyList> KeysOf(Flags& flags) {
   return KeyList(flags.keys);
 }
 
-std::string ValueOf(const Session& session, const Flags& flags) {
+std::string ValueOf(const Flags& flags) {
   const bool key_elsewhere = !flags.key_base64.empty();
   const std::string* positional = nullptr;
   if (key_elsewhere && flags.second_given->count() > 0) throw CLI::ValidationError("VALUE", "is given twice");
@@ -128,9 +129,11 @@ std::string ValueOf(const Session& session, const Flags& flags) {
   if (positional != nullptr && *positional != "-") return *positional;
   absl::StatusOr<std::string> value = ReadInput(positional == nullptr ? flags.file : "-", kValueBytesMax);
   if (!value.ok()) throw CLI::ValidationError("VALUE", std::string(value.status().message()));
-  // Under cron, or after a failed command in a pipe, stdin is empty.
-  const bool is_stdin = positional != nullptr || flags.file == "-";
-  if (value->empty()) session.Warn((is_stdin ? "stdin" : flags.file) + " is empty, so the value is empty");
+  if (value->empty() && !IsFileAtRest(positional == nullptr ? flags.file : "-")) {
+    throw CLI::ValidationError("VALUE",
+                               "is empty, as after a failed command in a pipe, so nothing was stored. To "
+                               "store an empty value, pass '' as the argument");
+  }
   return *std::move(value);
 }
 
@@ -173,7 +176,7 @@ void Put(Session& session, const Flags& flags) {
                            .if_absent = flags.if_absent,
                            .if_version = flags.if_version,
                            .keep_expiry = flags.keep_expiry};
-  std::string value = ValueOf(session, flags);
+  std::string value = ValueOf(flags);
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto put = client->Put(key, std::move(value), options);
@@ -475,7 +478,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     del->add_option("--prefix", flags->prefix, "Delete all keys with this prefix, after confirmation")
         ->type_name("PREFIX")
         ->check(NotEmpty());
-    del->add_flag("--yes", flags->sure, "Do not ask for confirmation");
+    AddYes(*del, flags->sure);
     AddReplicas(*del, *flags, "-w");
     del->add_option("--context", flags->context,
                     "Delete only the values covered by this context; last-write-wins ignores it")

@@ -58,11 +58,8 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
                     DeleteOptions options) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
-  if (!sure) {
-    if (!SomebodyCanBeAsked()) {
-      return session.FailUsage("there is no terminal to ask for confirmation; add --yes to delete all keys " +
-                               which);
-    }
+  std::string amount = "all keys";
+  if (!sure && CanAsk(session)) {
     uint64_t count = 0;
     const absl::Status counted = find(*client, [&](const ScanRow&) { return ++count > 0; });
     if (!counted.ok()) return session.Fail(counted, Effect::kRead);
@@ -70,10 +67,12 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
       SayDeleted(session, 0);
       return WarnOfNoMatch(session, which);
     }
-    if (!Agrees(absl::StrCat("Delete ", count, count == 1 ? " key" : " keys", " of keyspace \"",
-                             session.keyspace, "\" ", which, "?")))
-      return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
+    amount = absl::StrCat(count, count == 1 ? " key" : " keys");
   }
+  if (!ConfirmOrFail(
+          session, sure,
+          absl::StrCat("This would delete ", amount, " of keyspace \"", session.keyspace, "\" ", which, ".")))
+    return;
   uint64_t deleted = 0;
   bool has_match = false;
   absl::Status failure;

@@ -41,11 +41,14 @@ Findings Examine(const ItemPlace& place, const FoundRow& found) {
   return findings;
 }
 
-Error WalkWaits(const ItemPlace& place) {
+Error WalkWaits(const Cluster& cluster, const ItemPlace& place) {
   return {Error::Kind::kInternal,
           Join("the background scan of the table is stuck at a row that this gateway cannot read. If a newer "
-               "gyre-dynamodb wrote it, upgrade this one. If another program did, remove it: gyre -k ",
-               place.table->keyspace(), " delete --key-base64 ", absl::Base64Escape(place.row_key))};
+               "gyre-dynamodb wrote it, upgrade this one. If another program did, ",
+               cluster.shows_keys
+                   ? Join("remove it: gyre -k ", place.table->keyspace(), " delete --key-base64 ",
+                          absl::Base64Escape(place.row_key))
+                   : "run gyre-dynamodb --mend-indexes, which prints the command that removes it")};
 }
 
 Task<> Rewrite(ItemWriter& writer, const ItemPlace& place) {
@@ -106,7 +109,7 @@ Task<MendedPage> MendItems(Tables tables, TableRef table, std::string cursor) {
       mended.had_due_items |= findings.is_due;
       items.push_back(MendItem(tables, place, std::move(findings)));
     });
-    if (failure && !mended.unreadable) mended.unreadable = WalkWaits(place);
+    if (failure && !mended.unreadable) mended.unreadable = WalkWaits(tables.cluster, place);
   }
   co_await All(std::move(items));
   co_return mended;

@@ -41,6 +41,7 @@ struct Cluster {
   std::function<void(std::chrono::microseconds, std::function<void()>)> after;
   std::function<Instant()> now = std::chrono::steady_clock::now;
   Chance random = RandomWord;
+  bool shows_keys = false;  // Errors go to the person who runs a command, and not to a log.
   std::shared_ptr<Counts> counts = std::make_shared<Counts>();
 
   // This long after a change of a description, the cluster refuses all writes that go by the one before,

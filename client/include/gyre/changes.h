@@ -86,6 +86,10 @@ struct ClusterPlan {
   std::vector<std::string> obstacles = {};
   /// With several regions, a sentence for each: what its loss would stop after this change.
   std::vector<std::string> region_losses = {};
+  /// Those of `warnings` that endanger data, such as a disk that is too small. Apply does not check them.
+  std::vector<std::string> risks = {};
+  std::vector<std::string> fewer_copies =
+      {};  ///< those of `risks` that say that a keyspace has too few nodes
   bool operator==(const ClusterPlan&) const = default;
 };
 

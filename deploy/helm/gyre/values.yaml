@@ -89,8 +89,8 @@ backup:
   environmentSecret: ""
   # A Secret whose entry passphrase encrypts the backups.
   passphraseSecret: ""
-  # Flags for gyre cluster backup.
-  flags: [--skip-down, --wait=10m]
+  # Flags for gyre cluster backup. Without a --keep option, all generations are kept.
+  flags: [--keep=7, --keep-for=7d, --skip-down, --wait=10m]
   resources:
     requests: {cpu: 500m, memory: 1Gi}
 

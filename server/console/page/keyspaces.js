@@ -3,11 +3,12 @@ import { Card, Fetched, Table, html, number, text } from "./parts.js";
 import { bytes, duration, keyText, percent, rate } from "./words.js";
 
 function Keys({ keys, partitions }) {
+  const name = (row) => (row.key_base64 ? keyText(row.key_base64) : `token ${row.token}`);
   const ranking = (title, rows, column, about, what = "Key") => html`
     <${Card} title=${title} wide>
-      <p class="dim">${about}</p>
+      <p class="dim">${about}${rows.some((row) => !row.key_base64) && " A node shows only positions on the ring; gyre console shows the names."}</p>
       <${Table} rows=${rows} empty="There are none." columns=${[
-        text(what, (row) => keyText(row.key_base64), (row) => html`<code>${keyText(row.key_base64)}</code>`), text("Keyspace", (row) => row.keyspace), column]} />
+        text(what, name, (row) => html`<code>${name(row)}</code>`), text("Keyspace", (row) => row.keyspace), column]} />
     <//>`;
   const share = number("Share of calls", (row) => row.number / keys.calls, percent);
   const hot = (rows) => rows.filter((row) => row.number >= Math.max(keys.calls / 100, 100));

@@ -14,6 +14,10 @@ void LogSlowCall(const Turn& turn, const Origin& origin, absl::StatusCode code, 
   if (origin.forwarded_by) slow.forwarded = {origin.forwarded_by, origin.forwarded_op};
   if (origin.op != 0) slow.request = {turn.self, origin.op};
   if (op != nullptr) op->Describe(slow);
+  if (const KeyspaceSpec* const keyspace = op != nullptr ? turn.view()->Keyspace(origin.keyspace) : nullptr) {
+    if (origin.operation != Operation::kScan || !keyspace->partition.PartitionOf(slow.key).empty())
+      slow.token = keyspace->partition.TokenOf(slow.key);
+  }
   turn.out.slow.push_back(std::move(slow));
 }
 

@@ -134,6 +134,13 @@ struct Plan {
   Balance before;
   Balance after;
   std::vector<std::string> warnings;  // sentences
+  // Those of `warnings` that endanger data, so that an operator has to agree.
+  std::vector<std::string> risks;
+  std::vector<std::string> fewer_copies;  // those of `risks` that say that a keyspace has too few nodes
+  void AddRisk(const std::string& sentence) {
+    warnings.push_back(sentence);
+    risks.push_back(sentence);
+  }
   // Sentences: what may be lost, because a node leaves and too few of those who hold the same can be read.
   // Not empty: only to be applied by force.
   std::vector<std::string> loss;

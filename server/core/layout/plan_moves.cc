@@ -126,7 +126,7 @@ class Planning {
     plan.after = BalanceOf(next_);
     plan.region_losses = WhatEachLossWouldStop(next_);
     plan.warnings = WarningsAboutRegions(base_.layout, next_.layout);
-    std::ranges::move(WarningsAboutSpace(plan.moves, statistics_), std::back_inserter(plan.warnings));
+    for (const std::string& risk : WarningsAboutSpace(plan.moves, statistics_)) plan.AddRisk(risk);
     CheckClaimedStops(plan);
     WarnOfNodes(plan);
     WarnOfReplacements(plan);
@@ -312,10 +312,10 @@ class Planning {
     if (keyspace.linearizable() || overlap(next_.ReplicationOf(keyspace)) ||
         !overlap(base_.ReplicationOf(*base_.Keyspace(keyspace.id))))
       return;
-    plan.warnings.push_back("keyspace '" + keyspace.name +
-                            "' would no longer have R + W > N, so reads could miss acknowledged writes. To "
-                            "prevent that, first run gyre keyspace set " +
-                            keyspace.name + " --r quorum --w quorum");
+    plan.AddRisk("keyspace '" + keyspace.name +
+                 "' would no longer have R + W > N, so reads could miss acknowledged writes. To "
+                 "prevent that, first run gyre keyspace set " +
+                 keyspace.name + " --r quorum --w quorum");
   }
 
   void WarnOfReplicas(const KeyspaceSpec& keyspace, const RegionCopies& copies, Plan& plan) const {
@@ -323,14 +323,21 @@ class Planning {
     const size_t nodes = MembersInRegion(next_.layout, copies.region).size();
     const std::string wants = "keyspace '" + keyspace.name + "' wants " + Many(n, "replica") +
                               (copies.region.empty() ? "" : " in region '" + copies.region + "'");
+    const auto warn = [&](bool gets_worse, const std::string& sentence) {
+      gets_worse ? plan.AddRisk(sentence) : plan.warnings.push_back(sentence);
+    };
     if (nodes < n) {
-      plan.warnings.push_back(wants + ", and there would be only " + Many(nodes, "node"));
+      const auto living = std::ranges::count_if(MembersInRegion(base_.layout, copies.region),
+                                                [&](NodeId node) { return !GaveUp(node); });
+      const bool loses_copies = std::cmp_less(nodes, living);
+      warn(loses_copies, wants + ", and there would be only " + Many(nodes, "node"));
+      if (loses_copies) plan.fewer_copies.push_back(plan.risks.back());
     }
     const size_t zones = ZonesOf(next_, copies.region);
     const bool used = zones > 1 || ZonesOf(base_, copies.region) > zones;
     if (used && zones < std::min(n, nodes)) {
-      plan.warnings.push_back(wants + ", and there would be only " + Many(zones, "zone") +
-                              ": replicas of one key share a zone and fail together");
+      warn(ZonesOf(base_, copies.region) > zones, wants + ", and there would be only " + Many(zones, "zone") +
+                                                      ": replicas of one key share a zone and fail together");
     }
   }
 

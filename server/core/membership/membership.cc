@@ -17,8 +17,7 @@ constexpr Micros kLookAtMoves = Millis(50);
 Membership::Membership(const Config& config, const Persisted& persisted, absl::Status* status)
     : known_(config.self, config.random_seed, config.store),
       random_(config.random_seed ^ config.self.id.value),
-      bootstrap_(known_, post_,
-                 {config.bootstrap_expect, config.seeds, config.asks_seeds, config.cluster_id}),
+      bootstrap_(known_, post_, {config.bootstrap_expect, config.only_joins, config.cluster_id}),
       store_(known_, config.filling, config.restarted),
       lost_side_(known_, config.ignores_take_over),
       upkeep_(known_, take_over_, votes_, proposals_, config.auto_join),
@@ -162,7 +161,7 @@ void Membership::ReceiveLayouts(Now now, control::Peer from, const control::Layo
 // Handles what this node said to itself, and what may have become possible.
 void Membership::Settle(Now now, MembershipOutbox& out) {
   if (take_over_.under_way()) proposals_.EndAttempt();
-  if (const std::optional<Layout> first = bootstrap_.Form(now, out)) {
+  if (const std::optional<Layout> first = bootstrap_.Form(out)) {
     votes_.Formed();
     Adopt(now, control::LayoutPush{.layout = *first}, out);
   }

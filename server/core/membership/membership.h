@@ -41,7 +41,7 @@ class Membership {
     uint64_t cluster_id = 0;         // that this node belonged to, also if its store is lost; 0: none
     bool filling = false;            // its store was lost, and the lane has yet to fill it
     bool restarted = false;          // its store was used before, and the lane has yet to check it
-    bool asks_seeds = false;         // bootstrap_expect is 1 only by default, and there are seeds
+    bool only_joins = false;         // bootstrap_expect is 1 only by default, and there are seeds
     bool ignores_take_over = false;  // it serves even if the cluster was taken over without it
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS

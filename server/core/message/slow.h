@@ -8,6 +8,7 @@
 #include <string>
 #include <variant>
 
+#include "ring/token.h"
 #include "server/core/base/request_id.h"
 #include "server/core/base/time.h"
 
@@ -28,6 +29,8 @@ struct SlowCall {
   std::string key;                     // of a scan: the prefix
   Micros took;
   absl::StatusCode code = absl::StatusCode::kOk;
+  // The log shows this instead of `key`. Unset for an unknown keyspace, and for a scan of no partition.
+  std::optional<Token> token = {};
 };
 
 // A replica's part in one: from the arrival of what the coordinator asked to the answer.

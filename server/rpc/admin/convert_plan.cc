@@ -201,6 +201,8 @@ void FromPlan(const Plan& from, v1::PlanReply& to) {
   fill(from.before, *to.mutable_before());
   fill(from.after, *to.mutable_after());
   for (const std::string& sentence : from.warnings) to.add_warnings(sentence);
+  for (const std::string& sentence : from.risks) to.add_risks(sentence);
+  for (const std::string& sentence : from.fewer_copies) to.add_fewer_copies(sentence);
   for (const std::string& sentence : from.loss) to.add_loss(sentence);
   // A plan that may lose data is applied by force anyway.
   for (const std::string& sentence : from.loss.empty() ? from.obstacles : from.obstacles_by_force)

@@ -72,20 +72,19 @@ TEST(BackupTrimmable, ATrimmedGenerationTakesNoPlaceAmongTheNewest) {
   EXPECT_THAT(Expired(all, {1, 0}), ElementsAre(1));
 }
 
-TEST(BackupMinutes, TheyLengthenARetentionButNeverShortenIt) {
+TEST(BackupRetention, OnlyAConfirmedBackupShortensOneThatWasGiven) {
   MemoryStore store;
   FakeCluster cluster(7);
-  const auto take = [&](const RetentionChange& change) {
-    const TakeResult taken = cluster.BackUp(store, {.retention = change}).value();
+  const auto take = [&](const RetentionChange& change, bool yes) {
+    const TakeResult taken =
+        cluster.BackUp(store, {.retention = change, .may_shorten = [yes](const std::string&) { return yes; }})
+            .value();
     return std::pair(taken.generation.retention, taken.warnings);
   };
-  const auto warns = ElementsAre(HasSubstr("For months write 1mo"));
-  EXPECT_THAT(take({.age_ms = 60'000, .age_in_minutes = true}), Pair(Retention(), warns));
-  EXPECT_THAT(take({.count = 30, .age_ms = 0}),
-              Pair(Retention{30, 0}, ElementsAre(testing::EndsWith("next backup --keep-for 7d"))));
-  EXPECT_THAT(take({.count = 1, .age_ms = 60'000, .age_in_minutes = true}),
-              Pair(Retention{30, 60'000}, warns));
-  EXPECT_THAT(take({.age_ms = 120'000, .age_in_minutes = true}), Pair(Retention{30, 120'000}, ElementsAre()));
+  EXPECT_THAT(take({.count = 3, .age_ms = 0}, false), Pair(Retention{3, 0}, ElementsAre()));
+  EXPECT_THAT(take({.count = 1, .age_ms = 5000}, false),
+              Pair(Retention{3, 5000}, ElementsAre(HasSubstr("add --yes"))));
+  EXPECT_THAT(take({.count = 1}, true), Pair(Retention{1, 5000}, ElementsAre()));
 }
 
 TEST(BackupTrimmable, ATableKeepsItsCatalog) {

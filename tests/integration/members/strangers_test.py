@@ -87,12 +87,15 @@ class Strangers(unittest.TestCase):
         seed.wait_ready()
         self.assertEqual(seed.topology().cluster_id, member.topology().cluster_id)
 
-    def test_a_first_node_that_is_its_own_seed_forms_a_cluster(self):
-        cluster = Cluster(1)
-        config = pathlib.Path(cluster.nodes[0].config)
-        config.write_text(config.read_text().replace("bootstrap_expect = 1\n", ""))
-        with cluster:
-            self.assertEqual(cluster.nodes[0].put(b"cart", b"milk").acks, 1)
+    def test_a_node_whose_seed_is_down_waits_for_it(self):
+        cluster = self.enterContext(Cluster(1))
+        seed = cluster.nodes[0]
+        seed.stop()
+        node = self.start_with_only_seeds(cluster, {})
+        node.wait_logged("waits until one answers")
+        seed.start()
+        node.wait_ready()
+        self.assertEqual(node.topology().cluster_id, seed.topology().cluster_id)
 
     def test_more_replicas_than_nodes_are_warned_of(self):
         cluster = self.enterContext(Cluster(1))

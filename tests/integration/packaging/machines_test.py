@@ -108,8 +108,8 @@ class ThreeMachines(unittest.TestCase):
             self.said(host, "systemctl stop gyred")
         self.said("node-3", "apt-get remove --yes gyre-server && ls /etc/gyre/gyred.toml /var/lib/gyre/node/store/CURRENT")
         self.assertIn("stop gyred.service gyred@*.service\n", (self.hosts.directory / "node-3/systemctl.log").read_text())
-        self.said("node-3", "apt-get purge --yes gyre-server")
-        self.assertEqual(self.said("node-3", "find ../changes -name '*gyre*'; ! grep gyre /etc/passwd /etc/group"), "")
+        self.assertIn("The data in /var/lib/gyre stays", self.said("node-3", "apt-get purge --yes gyre-server"))
+        self.said("node-3", "ls /var/lib/gyre/node/store/CURRENT && test ! -e /etc/gyre && grep ^gyre: /etc/passwd")
 
     def test_from_bare_hosts_to_a_cluster_and_back(self):
         self.hosts = Hosts(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")), [*NODES, "node-4", "desk"])

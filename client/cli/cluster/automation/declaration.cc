@@ -117,7 +117,7 @@ class DeclarationMatch {
     const size_t after = before + found_.changes.add.size() - found_.changes.remove.size();
     for (const KeyspaceInfo& keyspace : info_.keyspaces) {
       if (declared_.allow_fewer_copies || after >= before || after >= keyspace.n) continue;
-      return absl::FailedPreconditionError(
+      return absl::InvalidArgumentError(
           "keyspace \"" + keyspace.name + "\" wants " + std::to_string(keyspace.n) +
           " copies, and would keep " + std::to_string(after) +
           ". List all nodes that should be members, or " +

@@ -10,6 +10,7 @@
 
 #include "client/cli/base/help.h"
 #include "client/cli/base/pause.h"
+#include "client/cli/base/question.h"
 #include "client/cli/cluster/automation/declaration.h"
 #include "client/cli/cluster/automation/waiting.h"
 #include "client/cli/cluster/leavers.h"
@@ -23,6 +24,7 @@ struct SetMembersFlags {
   Declaration declared;
   std::string wait_for = "5m";
   bool dry_run = false;
+  bool sure = false;
 };
 
 // The cluster's advice on shared machines assumes `cluster plan`, and this command has no --zone.
@@ -152,6 +154,10 @@ class MemberSetting {
       Record(*plan);
       return Wait{};
     }
+    const bool names_all_risks = flags_.declared.allow_fewer_copies && plan->risks == plan->fewer_copies;
+    const absl::Status confirmed = ConfirmRisks(session_, flags_.sure || names_all_risks, *plan);
+    if (!confirmed.ok())
+      return absl::IsCancelled(confirmed) ? absl::AbortedError(confirmed.message()) : confirmed;
     const auto epoch = session_.Admin().Apply(*plan, /*force=*/false);
     if (!epoch.ok()) return AfterRefusal(epoch.status());
     Record(*plan);
@@ -221,6 +227,7 @@ void AddSetMembersCommand(CLI::App& cluster, Session& session) {
   command->add_option("--wait-for", flags->wait_for, "Fail after being blocked for this long (default 5m)")
       ->type_name("DURATION");
   command->add_flag("--dry-run", flags->dry_run, "Show the plan, change nothing, and do not wait");
+  AddYes(*command, flags->sure);
   Explain(*command,
           "Every member that is not listed is removed. The command waits until all listed nodes are known, "
           "applies one plan, and waits until the data has moved. After exit code 0 you can shut down the "
@@ -230,7 +237,10 @@ void AddSetMembersCommand(CLI::App& cluster, Session& session) {
           {{"Grow to four nodes", "gyre cluster set-members node-1 node-2 node-3 node-4", Given::kNewNode},
            {"See what removing node-3 would move", "gyre cluster set-members node-1 node-2 node-4 --dry-run",
             Given::kFourMembers}});
-  command->callback([&session, flags] { MemberSetting(session, *flags).Run(); });
+  command->callback([&session, flags] {
+    flags->declared.allow_fewer_copies |= flags->sure;
+    MemberSetting(session, *flags).Run();
+  });
 }
 
 }  // namespace gyre::cli

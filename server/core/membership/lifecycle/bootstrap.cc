@@ -1,10 +1,8 @@
 // Forms a cluster, or waits for the layout of an existing one.
 #include "server/core/membership/lifecycle/bootstrap.h"
 
-#include <algorithm>
 #include <cassert>
 #include <utility>
-#include <vector>
 
 namespace gyre {
 
@@ -12,16 +10,8 @@ Bootstrap::Bootstrap(const Knowledge& known, ControlPost& post, const Options& o
     : known_(known),
       post_(post),
       options_(options),
-      stage_(FirstStage(known.self(), options)),
+      stage_(options.only_joins ? Stage::kListening : Stage::kGathering),
       formation_(known.self(), options.bootstrap_expect) {}
-
-// After the loss of its store, only a node that had founded its cluster alone can form that cluster again.
-Bootstrap::Stage Bootstrap::FirstStage(NodeId self, const Options& options) {
-  if (!options.asks_seeds) return Stage::kGathering;
-  const bool had_peers =
-      options.earlier_cluster != 0 && options.earlier_cluster != ClusterIdOf(std::vector{self});
-  return had_peers ? Stage::kAwaitingLayout : Stage::kListening;
-}
 
 absl::Status Bootstrap::Load(const Persisted& persisted) {
   absl::Status status = LoadOne(persisted, "promise", DecodePromise, [&](control::FormationPromise promise) {
@@ -41,7 +31,6 @@ void Bootstrap::OnHello(NodeId from, const control::Hello& hello) {
   if (stage_ == Stage::kDone || !known_.book.nodes().contains(from)) return;
   if (hello.layout_epoch != 0) return formation_.HeardOfLayout(from);
   formation_.HeardExpect(from, hello.bootstrap_expect);
-  if (hello.bootstrap_expect == 1 && from < known_.self()) yields_ = true;
 }
 
 void Bootstrap::OnPromise(NodeId from, const control::FormationPromise& promise) {
@@ -49,7 +38,7 @@ void Bootstrap::OnPromise(NodeId from, const control::FormationPromise& promise)
 }
 
 void Bootstrap::OnExistingCluster(MembershipOutbox& out) {
-  if (!may_yet_promise()) return;
+  if (stage_ != Stage::kListening && stage_ != Stage::kGathering) return;
   stage_ = Stage::kAwaitingLayout;
   out.persists.push_back({MembershipKey("heard-of-cluster"), EncodeRound(1)});
 }
@@ -59,23 +48,11 @@ void Bootstrap::OnLayoutActivated() {
   stage_ = Stage::kDone;
 }
 
-Micros Bootstrap::patience() const {
-  const auto is_self = [&](const std::string& seed) { return seed == known_.book.self().peer_address; };
-  if (std::ranges::all_of(options_.seeds, is_self)) return kPatienceOfOnlySeed;
-  return yields_ ? kPatience + kPatience : kPatience;
-}
-
-std::optional<Layout> Bootstrap::Form(Now now, MembershipOutbox& out) {
+std::optional<Layout> Bootstrap::Form(MembershipOutbox& out) {
   assert((stage_ == Stage::kDone) == (known_.view() != nullptr));
   assert(stage_ == Stage::kDone || (stage_ == Stage::kPromised) == has_promised());
-  if (stage_ == Stage::kListening) {
-    if (!listening_since_) listening_since_ = now.steady;
-    if (now.steady - *listening_since_ >= patience()) stage_ = Stage::kGathering;
-  }
   if (stage_ == Stage::kGathering) {
-    // A node that has listened forms its cluster alone, even if it has met other new nodes meanwhile.
-    const Formation::Known alone = {{known_.self(), known_.book.self()}};
-    if (!formation_.TryPromise(options_.asks_seeds ? alone : known_.book.nodes())) return std::nullopt;
+    if (!formation_.TryPromise(known_.book.nodes())) return std::nullopt;
     stage_ = Stage::kPromised;
     out.persists.push_back({MembershipKey("strict-default"), EncodeRound(1)});
     out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
@@ -85,9 +62,8 @@ std::optional<Layout> Bootstrap::Form(Now now, MembershipOutbox& out) {
   std::optional<Layout> first = formation_.Formed();
   if (first && first->members.size() == 1) {
     out.warnings.push_back(
-        std::string("This node has formed a cluster of its own, as ") +
-        (options_.asks_seeds ? "no seed has told it of one" : "cluster.bootstrap_expect is 1") +
-        ": each key has one copy. If it was meant for a cluster with others, stop it, remove its data "
+        "This node has formed a cluster of its own, as cluster.bootstrap_expect is 1: each key has one copy. "
+        "If it was meant for a cluster with others, stop it, remove its data "
         "directory with what was written to it, and set cluster.seeds and cluster.bootstrap_expect as those "
         "have them.");
   }
@@ -121,8 +97,9 @@ uint64_t Bootstrap::cluster_id() const {
 std::string Bootstrap::obstacle() const {
   switch (stage_) {
     case Stage::kListening:
-      return "This node is asking its seeds for their cluster, and listens for members that have it as a "
-             "seed. If it hears of no cluster for a few seconds, it forms its own.";
+      return "This node is asking its seeds for their cluster, and waits until one answers. Check "
+             "cluster.seeds. "
+             "To form a new cluster instead, set cluster.bootstrap_expect.";
     case Stage::kGathering:
     case Stage::kPromised:
       return formation_.Obstacle(known_.book.nodes());

@@ -15,15 +15,14 @@
 //   3. An operator's plan, or cluster.auto_join, adds the node to the next layout. It then fetches its
 //      rows in a rebalance (base/moves.h, movement/rebalance.h), and is a normal member when that ends.
 //
-// Without cluster.bootstrap_expect, K is 1. But a node with seeds was probably meant to join them, and a
-// cluster of its own would acknowledge writes that they never get. So it first listens for kPatience.
+// Without cluster.bootstrap_expect, a node that has seeds only joins. A cluster of its own would acknowledge
+// writes that the seeds never get. Without seeds, K is 1.
 #pragma once
 
 #include <absl/status/status.h>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "server/core/membership/base/codec.h"
 #include "server/core/membership/base/formation.h"
@@ -35,15 +34,9 @@ namespace gyre {
 // promise is followed only by kDone.
 class Bootstrap {
  public:
-  static constexpr Micros kPatience = Seconds(5);
-  // A node that is its own only seed listens, too. Its host may have been reinstalled, and then the members
-  // greet it within a second. It waits less than the others, so that it founds the cluster and they join.
-  static constexpr Micros kPatienceOfOnlySeed = Seconds(3);
-
   struct Options {
-    int bootstrap_expect = 1;  // K; at least 1.
-    std::vector<std::string> seeds;
-    bool asks_seeds = false;       // K is 1 only by default, and there are seeds.
+    int bootstrap_expect = 1;      // K; at least 1.
+    bool only_joins = false;       // K is 1 only by default, and there are seeds.
     uint64_t earlier_cluster = 0;  // The cluster that this node was in before it lost its store, or 0.
   };
   Bootstrap(const Knowledge& known, ControlPost& post, const Options& options);
@@ -57,9 +50,9 @@ class Bootstrap {
   void OnExistingCluster(MembershipOutbox& out);
   void OnLayoutActivated();
 
-  // Steps 2 and 3 of forming. Call it after each input; the patience begins with the first call. Returns the
-  // first layout once all have promised, and the caller activates it.
-  std::optional<Layout> Form(Now now, MembershipOutbox& out);
+  // Steps 2 and 3 of forming. Call it after each input. Returns the first layout once all have promised, and
+  // the caller activates it.
+  std::optional<Layout> Form(MembershipOutbox& out);
   // At each round of gossip: repeats the promise, and logs the obstacle if it has changed.
   void Round(MembershipOutbox& out);
 
@@ -72,19 +65,17 @@ class Bootstrap {
   bool needs_zones() const { return stage_ != Stage::kDone && formation_.needs_zones(); }
 
  private:
-  //   kListening ──▶ kGathering ──▶ kPromised ──▶ kDone
-  //       └──────────────┴──▶ kAwaitingLayout ─────┘
+  //   kGathering ──▶ kPromised ──▶ kDone
+  //       └──────▶ kAwaitingLayout ──┘
+  //   kListening ───────┘
   enum class Stage : uint8_t {
-    kListening,       // It waits to hear whether its seeds have a cluster.
+    kListening,       // It only joins, and has not heard of a cluster yet.
     kGathering,       // It waits until it knows exactly K new nodes.
     kPromised,        // It waits for their promises.
     kAwaitingLayout,  // It knows that a cluster exists, and waits for a member to send the layout.
     kDone,
   };
 
-  static Stage FirstStage(NodeId self, const Options& options);
-  bool may_yet_promise() const { return stage_ == Stage::kListening || stage_ == Stage::kGathering; }
-  Micros patience() const;
   void SendPromise(MembershipOutbox& out);
 
   const Knowledge& known_;
@@ -92,10 +83,6 @@ class Bootstrap {
   const Options options_;
   Stage stage_;
   Formation formation_;
-  std::optional<Micros> listening_since_;
-  // A listening node with a lower id was heard. This one then listens twice as long, so that nodes which
-  // start together end in one cluster.
-  bool yields_ = false;
   bool is_first_round_ = true;
   std::string logged_obstacle_;
 };

@@ -13,7 +13,7 @@ struct SharedSeeds : MembershipCluster {
 
   void AddExpecting(std::initializer_list<int> expectations) {
     for (const int expect : expectations)
-      node(Add(std::max(expect, 1), {"a0", "a1", "a2"})).config.asks_seeds = expect == 0;
+      node(Add(std::max(expect, 1), {"a0", "a1", "a2"})).config.only_joins = expect == 0;
   }
   bool HasPromised(int i) { return node(i).disk.contains(MembershipKey("promise")); }
 };
@@ -27,26 +27,17 @@ TEST(SeedWait, ANodeJoinsTheClusterOfItsSeeds) {
   EXPECT_FALSE(cluster.HasPromised(1));
 }
 
-TEST(SeedWait, NodesThatStartTogetherFormOneClusterAfterFiveSeconds) {
+TEST(SeedWait, NodesWithOnlySeedsWaitUntilASeedHasACluster) {
   SharedSeeds cluster(1);
-  cluster.AddExpecting({0, 0, 3});
-  cluster.StartAll();
-  cluster.Run(Millis(4900));
-  EXPECT_THAT(cluster[0].obstacle(), testing::HasSubstr("asking its seeds"));
-  cluster.Run(Seconds(2));
+  cluster.AddExpecting({1, 0, 0});
+  for (const int i : {1, 2}) cluster.Start(i);
+  cluster.Run(Seconds(120));
+  EXPECT_THAT(cluster[1].obstacle(), testing::HasSubstr("asking its seeds"));
+  EXPECT_FALSE(cluster.HasPromised(1) || cluster.HasPromised(2));
+  cluster.Start(0);
+  cluster.Run(Seconds(5));
   ASSERT_TRUE(cluster.Agreed());
   EXPECT_EQ(cluster[2].view()->layout.voters, std::vector{NodeId{1}});
-}
-
-TEST(SeedWait, AfterALostStoreOnlyTheFounderFormsItsClusterAgain) {
-  for (const int alone : {0, 1}) {
-    SharedSeeds cluster(1);
-    cluster.AddExpecting({0, 0});
-    cluster.node(alone).config.cluster_id = ClusterIdOf(std::vector{NodeId{1}});
-    cluster.Start(alone);
-    cluster.Run(Seconds(20));
-    EXPECT_EQ(cluster.HasPromised(alone), alone == 0);
-  }
 }
 
 // Returns how many nodes were told of a cluster before they had promised to form one.
@@ -54,8 +45,8 @@ size_t StartInRandomOrder(uint64_t seed) {
   constexpr int kNodes = 5;
   SharedSeeds cluster(seed);
   const auto below = [&](uint64_t bound) { return static_cast<int>(cluster.random()() % bound); };
-  const int usual = below(4);
-  for (int i = 0; i < kNodes; ++i) cluster.AddExpecting({cluster.Chance(0.6) ? usual : 0});
+  const int usual = 1 + below(3);
+  for (int i = 0; i < kNodes; ++i) cluster.AddExpecting({i == 0 ? 1 : cluster.Chance(0.6) ? usual : 0});
   cluster.faults() = {.loss = 0.2, .duplicate = 0.1, .delay_max = Millis(1 + below(1500))};
   bool loses_layouts = cluster.Chance(0.5);  // Then a hello is all that a node learns of a cluster.
   std::set<std::pair<int, int>> cut;
@@ -96,42 +87,31 @@ TEST(SeedWait, NoNodeFormsAClusterAfterItWasToldOfOne) {
 
 // Node 0 was the only seed of a cluster. A new node has its address and its settings.
 struct ReinstalledSeed : MembershipCluster {
-  explicit ReinstalledSeed(bool asks_seeds) : MembershipCluster(1) {
+  explicit ReinstalledSeed(bool only_joins) : MembershipCluster(1) {
     for (int i = 0; i < 3; ++i) Start(Add(3, {"a0"}));
     Run(Seconds(4));
     Crash(0);
     Move(Add(1, {"a0"}), "a0");
-    node(3).config.asks_seeds = asks_seeds;
+    node(3).config.only_joins = only_joins;
     Start(3);
     Run(Seconds(6));
   }
 };
 
 TEST(SeedWait, AReinstalledSeedJoinsTheMembersThatGreetIt) {
-  ReinstalledSeed cluster(/*asks_seeds=*/true);
+  ReinstalledSeed cluster(/*only_joins=*/true);
   EXPECT_TRUE(cluster.Agreed());
   EXPECT_FALSE(cluster[3].IsWantedElsewhere(cluster.now()));
 }
 
 TEST(SeedWait, ASeedThatHasFormedItsOwnClusterKnowsThatItIsGreeted) {
-  ReinstalledSeed cluster(/*asks_seeds=*/false);
+  ReinstalledSeed cluster(/*only_joins=*/false);
   ASSERT_FALSE(cluster.Agreed());
   EXPECT_TRUE(cluster[3].IsWantedElsewhere(cluster.now()));
   EXPECT_FALSE(cluster[1].IsWantedElsewhere(cluster.now()));
   for (const int i : {1, 2}) cluster.Crash(i);
   cluster.Run(Seconds(61));
   EXPECT_FALSE(cluster[3].IsWantedElsewhere(cluster.now()));
-}
-
-TEST(SeedWait, TheOnlySeedFoundsTheClusterOfNodesThatStartTogether) {
-  MembershipCluster cluster(1);
-  for (int i = 0; i < 3; ++i) cluster.node(cluster.Add(1, {"a2"})).config.asks_seeds = true;
-  cluster.StartAll();
-  cluster.Run(Millis(2900));
-  EXPECT_EQ(cluster[2].view(), nullptr);
-  cluster.Run(Seconds(2));
-  ASSERT_TRUE(cluster.Agreed());
-  EXPECT_EQ(cluster[0].view()->layout.voters, std::vector{NodeId{3}});
 }
 
 }  // namespace
