@@ -314,6 +314,16 @@ TEST_P(PlainWrites, AGetWritesBackToTheThirdReplicaIfADiskIsFull) {
   EXPECT_EQ(Read(kC, kOne), Values{"tea"});
 }
 
+TEST_P(PlainWrites, AGetFindsAnAcknowledgedValueWhileNoDiskAcceptsWrites) {
+  deaf = kB;
+  c.Put(kA, PutOf("tea"));
+  deaf.reset();
+  for (const size_t node : {kA, kB, kC}) c.node(node).SetDiskFull(true);
+  c.Run(Millis(20));
+  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Micros{300}; });
+  EXPECT_EQ(Read(kA, ReplicaCount{}), Values{"tea"});
+}
+
 TEST_P(PlainWrites, AGetFailsRatherThanReturnWhatNoMajorityCanStore) {
   ReachOnly(kA, PutOf("tea"));
   for (const size_t node : {kB, kC}) c.node(node).SetDiskFull(true);
@@ -354,6 +364,16 @@ TEST_F(ThreeReplicas, APutWithAContextSurvivesAnEarlierPlainPutFromAFasterClock)
   EXPECT_EQ(Read(), (Values{"milk", "tea"}));
   c.Put(kA, jam);
   EXPECT_EQ(Read(), (Values{"milk", "jam"}));
+}
+
+// A does not know the floor, so it keeps the put's first version beside that of the second round.
+TEST_F(ThreeReplicas, APutThatWasStampedTwiceIsReplacedAsAWhole) {
+  const PutCall tea = SiblingOf("tea");
+  PutAheadWithoutA(PutOf("milk"));
+  PutCall jam = PutOf("jam");
+  jam.context = c.Put(kA, tea);
+  c.Put(kA, jam);
+  EXPECT_EQ(Read(kA, kOne), Values{"jam"});
 }
 
 TEST_F(ThreeReplicas, APutWithAContextThatFellBelowTheFloorIsAppliedByItsRetry) {

@@ -69,8 +69,14 @@ bool Operator::TakeOver(SimNode& at, const Advice& advice, const ClusterStatisti
     world_.Violated("the status advises a take-over that is refused: " + farewell.status().ToString());
   if (!farewell.ok() || !std::ranges::binary_search(advice.nodes, at.id())) return false;
   // Every member that lives is kept, also one of which this node has yet to hear.
+  // That excludes the new members of a layout which was lost with every disk that held it.
+  const bool forgotten = std::ranges::all_of(cluster_.Living(), [&](SimNode* node) {
+    const SimControl& control = cluster_.Control(*node);
+    return control.running() && control.layouts().view != nullptr &&
+           control.layouts().view->layout.epoch < cluster_.view().layout.epoch;
+  });
   for (SimNode* node : cluster_.Living()) {
-    const bool member = cluster_.view().ring.IndexOf(node->id()) >= 0 ||
+    const bool member = (!forgotten && cluster_.view().ring.IndexOf(node->id()) >= 0) ||
                         cluster_.CompleteView().ring.IndexOf(node->id()) >= 0;
     if (member && !std::ranges::binary_search(advice.nodes, node->id())) return false;
   }

@@ -31,7 +31,6 @@ ReadPurpose PurposeOf(OpId op, const peer::FetchRow& fetch) {
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
-  if (!disk_.health().ok()) return disk_.health().code();
   // The disk is too far behind. A hint or anti-entropy brings the record later.
   if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
     return absl::StatusCode::kResourceExhausted;
@@ -84,6 +83,10 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     NoteTime(turn, {input.from, input.message.op}, SlowRow::Work::kStore, store.row_key, input.arrived, code);
     turn.Send(input.from, input.message.op, peer::StoreReply{code});
   };
+  // A get's write-back needs no disk if this replica has the record already.
+  const bool is_write_back =
+      store.repair && input.message.op != 0 && KindOf(input.message.op) == OpKind::kCall;
+  if (!disk_.health().ok() && !is_write_back) return answer(disk_.health().code());
   if (const absl::StatusCode code = CheckStore(turn, input.from, store); code != absl::StatusCode::kOk) {
     if (code == absl::StatusCode::kInvalidArgument) ++stores_refused_;
     return answer(code);
@@ -116,6 +119,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     merged = row_cuts().WithoutCollectible(turn, key, std::move(merged));
     if (IsEmptyRecord(merged)) merged = nullptr;
   }
+  if (!disk_.health().ok() && merged != row->committed) return answer(disk_.health().code());
   if (!disk_.HasRoomFor(store, rule, row->latest, merged)) return answer(disk_.room().code());
   if (store.hint_for && !HintFits(turn, key, *row, merged))
     return answer(absl::StatusCode::kResourceExhausted);

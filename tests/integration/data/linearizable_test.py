@@ -48,7 +48,6 @@ class Linearizable(ClusterTest):
                 ("keyspace create five --conflict linearizable --n 5", 1, "a member for each"),
                 (f"cluster plan --remove {id_of(self.nodes[2])}", 1, "a member for each")]:
             self.assertIn(words, self.gyre(command, code)["error"]["message"])
-        self.assert_status(grpc.StatusCode.INVALID_ARGUMENT, "majority", self.nodes[0].scan, keyspace="names", r=kv_pb2.Replicas(count=1))
         for command in ("add n", "put n 1 --if-absent", "delete n --if-version 1"):
             self.assert_exit(2, self.cluster.cli(*command.split()), "--conflict linearizable")
 

@@ -151,8 +151,8 @@ class DiskFull(ClusterTest):
         self.assertEqual(full.log().count("this node refuses writes"), 1)
         self.assertEqual(full.http("/readyz"), (200, "ok\n"))  # it answers reads
         code, message = self.put_next(w=ALL)
-        self.assertEqual(code, UNKNOWN)
-        self.assertIn(f"node {full.topology().answered_by} refuses writes: ", message)
+        self.assertEqual(code, EXHAUSTED)  # The full node coordinates, so nothing is stored.
+        self.assertRegex(message, "disk|space")
 
     def test_reserve_reached(self):
         self.begin(reserve=8 << 20)

@@ -44,7 +44,7 @@ class SickNode(unittest.TestCase):
         disks.fill(0, spare=4 << 20)
         wait_until("it refuses writes", lambda: full.metric("gyre_writes_refused") == 1)
         self.assertEqual(self.reason_of_put(full, w=ALL), "REASON_DISK_FULL")
-        self.assertEqual(self.reason_of_put(other, w=ALL), "REASON_REPLICA_EXHAUSTED")
+        self.assertEqual(self.reason_of_put(other, w=ALL), "REASON_DISK_FULL")
         full.put(b"order", b"bread")
         self.assertEqual(other.values(b"order"), [b"bread"])
 
