@@ -29,6 +29,7 @@ if(NOT GYRE_BUILD_SERVER)
   return()
 endif()
 
+gyre_folder(encoding  proto/support/text    NEEDS absl::status absl::statusor Iconv::Iconv gyre_utfcpp)
 gyre_folder(balance   ring/balance          NEEDS gyre_ring)
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
@@ -49,22 +50,22 @@ gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring gyre_numb
 gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
-gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
+gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_encoding gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_input spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(aws       client/aws            NEEDS gyre_format)
-gyre_folder(text      client/text           NEEDS gyre_input absl::strings Iconv::Iconv ZLIB::ZLIB)
-gyre_folder(notation  client/notation       NEEDS gyre_client gyre_input absl::strings nlohmann_json::nlohmann_json)
+gyre_folder(text      client/text           NEEDS gyre_encoding absl::strings ZLIB::ZLIB)
+gyre_folder(notation  client/notation       NEEDS gyre_client gyre_encoding gyre_numbers absl::strings nlohmann_json::nlohmann_json)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
 gyre_folder(dynamodb_description client/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
 gyre_folder(stores    client/backup         WITH store s3
-                                            NEEDS gyre_aws gyre_files gyre_input absl::synchronization CURL::libcurl PkgConfig::pugixml
+                                            NEEDS gyre_aws gyre_files gyre_input gyre_encoding absl::synchronization CURL::libcurl PkgConfig::pugixml
                                                   nlohmann_json::nlohmann_json)
 gyre_folder(backup    client/backup         WITH encryption format prune repository restore take
                                             NEEDS gyre_client gyre_stores gyre_format gyre_dynamodb_description absl::btree
                                                   PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
-gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_notation gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
+gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_notation gyre_text gyre_peer absl::str_format PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console gyre_numbers CLI11::CLI11 OpenSSL::SSL)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
   target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
@@ -84,7 +85,7 @@ gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_forma
 gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB OR GYRE_BUILD_HTTP)
-  gyre_folder(gateway client/gateway NEEDS gyre_client Boost::headers absl::strings absl::synchronization absl::time OpenSSL::SSL
+  gyre_folder(gateway client/gateway NEEDS gyre_client gyre_encoding Boost::headers absl::strings absl::synchronization absl::time OpenSSL::SSL
                                            absl::flat_hash_map ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
   gyre_build_fast(gyre_gateway)
 endif()

@@ -34,6 +34,7 @@ dependencies:
   - rocksdb=11.8  # the newest tested release: see deploy/cmake/LIBRARIES.md
   - spdlog
   - tomlplusplus
+  - utfcpp
   - zlib
   - zstd
   # Tests

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <vector>
 
-#include "proto/support/input/utf8.h"
+#include "proto/support/text/utf8.h"
 #include "proto/support/queued_log.h"
 #include "proto/support/service_manager.h"
 #include "server/datadir/files.h"

@@ -30,6 +30,7 @@ gyre_tests(server/core     BASIC NEEDS gyre_core gyre_describe DEEP EXCEPT failu
 gyre_tests(server/lane           NEEDS gyre_lane gyre_describe gyre_memory_engine)
 gyre_tests(proto/support/tls   BASIC NEEDS gyre_tls)
 gyre_tests(proto/support/input BASIC NEEDS gyre_input)
+gyre_tests(proto/support/text    NEEDS gyre_encoding)
 gyre_tests(server/security       NEEDS gyre_security)
 gyre_tests(server/entry          NEEDS gyre_entry gyre_memory_engine)
 gyre_tests(server/console        NEEDS gyre_console)

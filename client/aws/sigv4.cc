@@ -2,8 +2,11 @@
 #include "client/aws/sigv4.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <initializer_list>
 #include <map>
+#include <memory>
+#include <openssl/evp.h>
 #include <utility>
 
 #include "storage/format/sha256.h"
@@ -20,15 +23,29 @@ std::string Concat(std::initializer_list<std::string_view> pieces) {
   return text;
 }
 
-// RFC 2104. OpenSSL's HMAC() looks up the algorithm each time, which costs more than hashing a small request.
+// OpenSSL's HMAC() looks up the algorithms each time, which costs more than hashing a small request.
 std::string Hmac(std::string_view key, std::string_view text) {
-  constexpr size_t kBlockBytes = 64;
-  std::string pad = key.size() > kBlockBytes ? Sha256(key) : std::string(key);
-  pad.resize(kBlockBytes);
-  for (char& byte : pad) byte ^= 0x36;
-  const std::string inner = Sha256(Concat({pad, text}));
-  for (char& byte : pad) byte ^= 0x36 ^ 0x5c;
-  return Sha256(Concat({pad, inner}));
+  using Context = std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)>;
+  thread_local const Context context = [] {
+    EVP_MAC* const mac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
+    Context made(EVP_MAC_CTX_new(mac), EVP_MAC_CTX_free);
+    EVP_MAC_free(mac);
+    char digest[] = "SHA256";
+    const OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string("digest", digest, 0),
+                                     OSSL_PARAM_construct_end()};
+    EVP_MAC_CTX_set_params(made.get(), parameters);
+    return made;
+  }();
+  const auto bytes = [](std::string_view of) { return reinterpret_cast<const unsigned char*>(of.data()); };
+  std::string hash(EVP_MAX_MD_SIZE, '\0');
+  size_t size = 0;
+  // A signature that anybody could predict must never be accepted.
+  if (EVP_MAC_init(context.get(), bytes(key), key.size(), nullptr) != 1 ||
+      EVP_MAC_update(context.get(), bytes(text), text.size()) != 1 ||
+      EVP_MAC_final(context.get(), reinterpret_cast<unsigned char*>(hash.data()), &size, hash.size()) != 1)
+    std::abort();
+  hash.resize(size);
+  return hash;
 }
 
 // Cached, because it is the same for a whole day, and takes four keyed hashes.

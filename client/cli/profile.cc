@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #include "client/base/endpoint.h"
-#include "proto/support/input/file_kind.h"
 #include "proto/support/input/toml_text.h"
+#include "proto/support/text/encoding.h"
 #include "storage/files/replace.h"
 #include "storage/time/steady_now.h"
 
@@ -161,8 +161,9 @@ absl::StatusOr<Profiles> ReadProfiles(const std::string& path) {
         path + (file.good() ? " is longer than the 1 MiB that is read" : " cannot be read"));
   }
   text.resize(static_cast<size_t>(file.gcount()));
-  if (const std::string why = WhyNoUtf8(text); !why.empty())
-    return absl::InvalidArgumentError(path + " " + why);
+  absl::StatusOr<std::string> decoded = DecodeText(text);
+  if (!decoded.ok()) return absl::InvalidArgumentError(path + " " + std::string(decoded.status().message()));
+  text = *std::move(decoded);
   if (NestsTooDeeply(text)) return absl::InvalidArgumentError(path + ": a key has too many dotted parts");
   const auto wrong = [&](const toml::source_region& where, const std::string& what) {
     return absl::InvalidArgumentError(path + ":" + std::to_string(where.begin.line) + ":" +

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <type_traits>
 
+#include "proto/support/text/utf8.h"
+
 namespace gyre::gateway {
 
 // Debian's Abseil has a string_view of its own, which its StrCat wants.
@@ -25,9 +27,7 @@ std::string Join(const Parts&... parts) {
 inline std::string Quoted(std::string_view text) {
   constexpr size_t kBytesMax = 300;
   if (text.size() <= kBytesMax) return Join("'", text, "'");
-  size_t end = kBytesMax;
-  while (end > 0 && (text[end] & 0xC0) == 0x80) --end;
-  return Join("'", text.substr(0, end), "...'");
+  return Join("'", Utf8Prefix(text, kBytesMax), "...'");
 }
 
 }  // namespace gyre::gateway

@@ -4,6 +4,7 @@
 #include "client/gateway/strings.h"
 #include "client/http/request.h"
 #include "client/notation/notation.h"
+#include "proto/support/numbers/number_input.h"
 
 namespace gyre::http {
 namespace {
@@ -25,7 +26,7 @@ void Describe(gateway::FlagTable& table, Flags& flags) {
   table.AddText("--timeout", "DURATION",
                 "The timeout of requests that set none, from 1ms to 1m. Default: 5s.",
                 [&flags](const std::string& given) {
-                  flags.timeout = notation::ParseDuration(given).value_or(std::chrono::milliseconds(0));
+                  flags.timeout = ParseDuration(given).value_or(std::chrono::milliseconds(0));
                   return flags.timeout.count() > 0 && flags.timeout <= kTimeoutMax;
                 });
   table.AddResourceFlags();

@@ -11,6 +11,7 @@
 
 #include "client/gateway/strings.h"
 #include "client/notation/notation.h"
+#include "proto/support/numbers/number_input.h"
 #include "ring/rules.h"
 
 namespace gyre::http {
@@ -110,9 +111,7 @@ constexpr Field kParameters[] = {
     {"format", kGet, "raw or json",
      [](const std::string& text, KeyCall& call) { return (call.as_json = text == "json") || text == "raw"; }},
     {"ttl", kPut | kAdd, "a duration such as 30s, 5m, 1h or 7d",
-     [](const std::string& text, KeyCall& call) {
-       return (call.ttl = notation::ParseDuration(text)).has_value();
-     }},
+     [](const std::string& text, KeyCall& call) { return (call.ttl = ParseDuration(text)).has_value(); }},
     {"keep_expiry", kPut, "true or false",
      [](const std::string& text, KeyCall& call) {
        return (call.keep_expiry = text == "true") || text == "false";
@@ -150,7 +149,7 @@ constexpr Field kParameters[] = {
      }},
     {"timeout", kGet | kPut | kDelete | kAdd | kList, "a duration from 1ms to 1m, such as 300ms or 5s",
      [](const std::string& text, KeyCall& call) {
-       call.timeout = notation::ParseDuration(text);
+       call.timeout = ParseDuration(text);
        return call.timeout && call.timeout->count() > 0 && *call.timeout <= kTimeoutMax;
      }}};
 

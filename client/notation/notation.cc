@@ -3,16 +3,10 @@
 
 #include <absl/strings/escaping.h>
 #include <charconv>
-#include <limits>
 
-#include "proto/support/input/utf8.h"
+#include "proto/support/text/utf8.h"
 
 namespace gyre::notation {
-namespace {
-
-constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-}  // namespace
 
 std::optional<Replicas> ParseReplicas(std::string_view text) {
   if (text == "one") return Replicas::One();
@@ -24,39 +18,11 @@ std::optional<Replicas> ParseReplicas(std::string_view text) {
   return Replicas::Count(count);
 }
 
-std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text) {
-  int64_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error != std::errc() || count < 0) return std::nullopt;
-  const std::string_view unit = text.substr(static_cast<size_t>(end - text.data()));
-  int64_t scale = 0;
-  if (unit == "ms") scale = 1;
-  if (unit == "s") scale = 1000;
-  if (unit == "m") scale = 60 * 1000;
-  if (unit == "h") scale = 3600 * 1000;
-  if (unit == "d") scale = 24 * 3600 * 1000;
-  if (scale == 0 || count > std::numeric_limits<int64_t>::max() / scale) return std::nullopt;
-  return std::chrono::milliseconds(count * scale);
-}
-
 std::string ToBase64(std::string_view bytes) { return absl::Base64Escape({bytes.data(), bytes.size()}); }
 
 std::optional<std::string> FromBase64(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  size_t padding = 0;
-  while (padding < 2 && padding < text.size() && text[text.size() - 1 - padding] == '=') ++padding;
   std::string bytes;
-  bytes.reserve(text.size() / 4 * 3);
-  for (size_t i = 0; i < text.size(); i += 4) {
-    uint32_t word = 0;
-    for (size_t j = i; j < i + 4; ++j) {
-      const size_t digit = j < text.size() - padding ? kBase64.find(text[j]) : 0;
-      if (digit == std::string_view::npos) return std::nullopt;
-      word = word << 6 | static_cast<uint32_t>(digit);
-    }
-    for (const int shift : {16, 8, 0}) bytes += static_cast<char>(word >> shift);
-  }
-  bytes.resize(bytes.size() - padding);
+  if (!absl::Base64Unescape({text.data(), text.size()}, &bytes)) return std::nullopt;
   return bytes;
 }
 

@@ -1,7 +1,6 @@
-// How the command line and gyre-http write replica counts, durations, bytes and keys. Pure functions.
+// How the command line and gyre-http write replica counts, bytes and keys. Pure functions.
 #pragma once
 
-#include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -14,9 +13,6 @@ namespace gyre::notation {
 
 // "one", "quorum", "all" or a number, also one that no keyspace can have: that is for the server to say.
 std::optional<Replicas> ParseReplicas(std::string_view text);
-
-// "500ms", "5s", "2m", "1h", "7d".
-std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
 
 std::string ToBase64(std::string_view bytes);
 std::optional<std::string> FromBase64(std::string_view text);

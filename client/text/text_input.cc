@@ -1,26 +1,22 @@
-// Decodes text and takes its lines apart; iconv knows the encodings.
+// Decodes text and takes its lines apart.
 #include "client/text/text_input.h"
 
 #include <absl/strings/str_cat.h>
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <iconv.h>
 #include <utility>
 #include <vector>
 
-#include "proto/support/input/file_kind.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre {
 namespace {
 
 constexpr size_t kSignatureBytesMax = 8;
-constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
 }  // namespace
 
 void DropByteOrderMark(std::string& line) {
-  while (line.starts_with(kUtf8Mark)) line.erase(0, kUtf8Mark.size());
+  while (line.starts_with(kByteOrderMark)) line.erase(0, kByteOrderMark.size());
 }
 
 bool HasStraySpace(std::string_view text) {
@@ -28,50 +24,6 @@ bool HasStraySpace(std::string_view text) {
   return std::ranges::any_of(
       kSpaces, [&](std::string_view space) { return text.starts_with(space) || text.ends_with(space); });
 }
-
-// Converts to UTF-8, part by part; what is cut off at the end of one waits for the next.
-struct TextInput::Decoder {
-  explicit Decoder(const std::string& encoding) : handle(iconv_open("UTF-8", encoding.c_str())) {}
-  Decoder(const Decoder&) = delete;
-  Decoder& operator=(const Decoder&) = delete;
-  ~Decoder() {
-    if (known()) iconv_close(handle);
-  }
-  // iconv_open's way to say that it knows no such encoding.
-  bool known() const { return handle != reinterpret_cast<iconv_t>(-1); }  // NOLINT(performance-no-int-to-ptr)
-
-  // False when there is something that the encoding does not have.
-  bool Convert(std::string_view part, std::string& text) {
-    rest.append(part);
-    char* in = rest.data();
-    size_t left = rest.size();
-    while (left > 0) {
-      std::array<char, 1 << 14> out;
-      char* to = out.data();
-      size_t room = out.size();
-      const size_t result = iconv(handle, &in, &left, &to, &room);
-      text.append(out.data(), out.size() - room);
-      if (result != static_cast<size_t>(-1) || errno == E2BIG) continue;
-      if (errno == EINVAL) break;  // cut off
-      return false;
-    }
-    rest.erase(0, rest.size() - left);
-    return true;
-  }
-
-  // What it held back, as a letter that an accent might have followed. False when the text is cut off.
-  bool Finish(std::string& text) {
-    std::array<char, 64> out;
-    char* to = out.data();
-    size_t room = out.size();
-    iconv(handle, nullptr, nullptr, &to, &room);
-    text.append(out.data(), out.size() - room);
-    return rest.empty();
-  }
-
-  iconv_t handle;
-  std::string rest;
-};
 
 TextInput::TextInput(std::string name, std::unique_ptr<ByteSource> source)
     : name_(std::move(name)), file_(std::move(source)) {}
@@ -104,19 +56,19 @@ absl::Status TextInput::Begin(const std::string& encoding) {
   while (text_.size() < kSignatureBytesMax && text_.find('\n') == std::string::npos && !ended_) {
     if (absl::Status status = Fill(); !status.ok()) return status;
   }
-  if (const std::string why = WhyNoText(text_); !why.empty()) return Wrong(why);
   if (const std::string name(encoding.empty() ? MarkedEncoding(text_) : encoding); !name.empty()) {
     decoder_ = std::make_unique<Decoder>(name);
-    if (!decoder_->known())
+    if (!decoder_->knows_encoding())
       return absl::InvalidArgumentError("there is no encoding \"" + name +
                                         "\"; iconv --list shows which there are");
     if (absl::Status status = Decode(std::exchange(text_, {})); !status.ok()) return status;
   } else if (text_.find('\0') != std::string::npos) {
     return Wrong(
-        "holds zero bytes: if it is UTF-16 without a byte order mark, convert it with iconv -f UTF-16LE, or "
-        "import it with --encoding UTF-16LE");
+        "is not text, because it has zero bytes. Unpack an archive, and save a spreadsheet as CSV. If it is "
+        "UTF-16 without a byte order mark, convert it with iconv -f UTF-16LE, or import it with --encoding "
+        "UTF-16LE");
   }
-  if (text_.starts_with(kUtf8Mark)) at_ = kUtf8Mark.size();
+  if (text_.starts_with(kByteOrderMark)) at_ = kByteOrderMark.size();
   // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
   old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) &&
               text_.find("\r\n") == std::string::npos;
@@ -162,10 +114,10 @@ absl::StatusOr<std::string_view> TextInput::PeekLine(size_t offset, size_t bytes
 }
 
 absl::Status TextInput::SkipByteOrderMarks() {
-  for (;; Skip(kUtf8Mark.size())) {
-    for (size_t i = 0; i < kUtf8Mark.size(); ++i) {
+  for (;; Skip(kByteOrderMark.size())) {
+    for (size_t i = 0; i < kByteOrderMark.size(); ++i) {
       const absl::StatusOr<std::string_view> text = Peek(i);
-      if (!text.ok() || !text->starts_with(kUtf8Mark[i])) return text.status();
+      if (!text.ok() || !text->starts_with(kByteOrderMark[i])) return text.status();
     }
   }
 }

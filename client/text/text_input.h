@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "client/text/file_bytes.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre {
 
@@ -65,8 +66,6 @@ class TextInput {
   uint64_t bytes() const { return bytes_; }
 
  private:
-  struct Decoder;
-
   TextInput(std::string name, std::unique_ptr<ByteSource> source);
   absl::Status Begin(const std::string& encoding);
   absl::Status Fill();  // appends to text_; sets ended_

@@ -87,7 +87,7 @@ gyre_debian(server gyre-server "The server gyred, one node.\nGyre keeps each key
 gyre_debian(cli gyre-cli "The command line, and the manual.\nThe program gyre reads and writes keys, and shows and changes the cluster.")
 gyre_debian(library libgyre${GYRE_SOVERSION} "The shared library of the C++ client.\nPrograms that use a Gyre cluster need it.")
 gyre_debian(dev libgyre-dev "The C++ client, for development.\nHeaders, CMake package and pkg-config file of the client library;\nthe .proto files for clients in other languages; examples.")
-set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS "openssl, ca-certificates")
+set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS "openssl, ca-certificates, jq")
 set(CPACK_DEBIAN_CLI_PACKAGE_SUGGESTS python3)  # for `local up --regions`
 set(CPACK_DEBIAN_CLI_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_CLI_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/cli/postinst ${gyre_files}/debian/cli/prerm ${gyre_files}/debian/cli/postrm)

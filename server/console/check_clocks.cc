@@ -26,7 +26,7 @@ void CheckOffsets(Checkup& checkup) {
   const auto describe = [&](const v1::Node& node) {
     const auto offset_ms = static_cast<int64_t>(checkup.Metric(node, "gyre_clock_offset_seconds") * 1000);
     Finding finding = {
-        .cause = node.id() + " is " + RoundedDuration(std::abs(offset_ms)) +
+        .cause = node.id() + " is " + HumanDuration(std::abs(offset_ms)) +
                  (offset_ms > 0 ? " ahead of" : " behind") + " the other nodes.",
         .impact =
             "Other nodes coordinate its writes. Values that are read through it can expire early or late.",
@@ -78,7 +78,7 @@ void CheckStalledTime(Checkup& checkup) {
         return {
             .severity = SeverityWithoutTime(checkup),
             .cause = "All clocks have been ahead, or they are behind now. They reach the stable cut in " +
-                     RoundedDuration(ahead_ms) + ".",
+                     HumanDuration(std::max<int64_t>(ahead_ms, 0)) + ".",
             .impact = "Until then no lock or other linearizable key expires, and deleted keys stay on disk.",
             .steps = {{"Check the clocks. If they are correct, wait, or export the keys into a new cluster:",
                        {OnHost(node, "timedatectl")}},

@@ -124,8 +124,10 @@ void CheckDisks(Checkup& checkup) {
               [&](const v1::Node& node) -> Finding {
                 const Finding finding = {
                     .cause = "On " + node.id() + ", " +
-                             RoundedBytes(checkup.Metric(node, "gyre_disk_free_bytes")) + " of " +
-                             RoundedBytes(checkup.Metric(node, "gyre_disk_size_bytes")) + " are free.",
+                             HumanBytes(static_cast<uint64_t>(checkup.Metric(node, "gyre_disk_free_bytes"))) +
+                             " of " +
+                             HumanBytes(static_cast<uint64_t>(checkup.Metric(node, "gyre_disk_size_bytes"))) +
+                             " are free.",
                     .impact = "It refuses puts when only the reserve is left.",
                     .steps = {{"Free some space, or add a node:", {OnHost(node, "df -h")}}},
                     .runbook = "Disks",
@@ -191,7 +193,7 @@ void CheckCertificates(Checkup& checkup) {
   };
   const auto left_ms = [&](const v1::Node* node) { return ms_until(CertificateExpiryOf(checkup, *node)); };
   const auto expires = [](int64_t ms) {
-    return ms < 0 ? " has expired" : " expires in " + RoundedDuration(ms);
+    return ms < 0 ? " has expired" : " expires in " + HumanDuration(ms);
   };
   Nodes nodes = checkup.Where([&](const v1::Node& node) { return left_ms(&node) < kWarnedMs; });
   std::ranges::stable_sort(nodes, {}, left_ms);

@@ -49,7 +49,7 @@ bool IsStalled(const Checkup& checkup, const Progress& progress) {
 void CheckRebalance(Checkup& checkup) {
   if (!checkup.rebalancing()) return;
   const Progress progress = ProgressOf(checkup);
-  const std::string done = RoundedPercent(progress.done);
+  const std::string done = Percent(progress.done);
   const Nodes full = checkup.Where([&](const v1::Node& node) {
     return RefusesWrites(node) && checkup.Metric(node, "gyre_disk_is_low") > 0 &&
            checkup.AwaitsMovedRows(node);
@@ -83,7 +83,7 @@ void CheckRebalance(Checkup& checkup) {
         progress.aborted ? "An aborted rebalance is being undone" : "A rebalance is " + done + " done";
     if (progress.seconds_left >= 1)
       finding.title +=
-          ", with about " + RoundedDuration(static_cast<int64_t>(progress.seconds_left * 1000)) + " left";
+          ", with about " + HumanDuration(static_cast<uint64_t>(progress.seconds_left * 1000)) + " left";
     // While rows move, the step that the protocol waits for is of no interest.
     if (progress.unfinished) finding.cause = "Nodes are fetching the ranges that the new layout gives them.";
     finding.steps = {{"No action is needed. To monitor it, or to pause it if it slows clients down:",

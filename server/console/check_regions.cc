@@ -152,7 +152,7 @@ void CheckRegionsBehind(Checkup& checkup) {
       {.kind = "region-behind",
        .severity = stuck ? Severity::kDegraded : Severity::kRecovering,
        .title = RegionsText(regions) + (regions.size() == 1 ? " is" : " are") + " up to " +
-                RoundedDuration(lag_ms) + " behind",
+                HumanDuration(std::max<int64_t>(lag_ms, 0)) + " behind",
        .cause =
            "The link was cut, or the link or a node there is too slow for the writes. Other regions have " +
            HumanCount(hints, "hint") + " left to deliver.",

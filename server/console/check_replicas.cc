@@ -23,8 +23,7 @@ std::string CopiesLeft(const Checkup& checkup) {
   std::vector<std::string> lacking;
   for (size_t left = 0; left + 1 < parts.size(); ++left) {
     if (parts[left] > 0)
-      lacking.push_back(
-          absl::StrCat(RoundedPercent(parts[left]), " of the keys have ", left, " of ", n, " copies"));
+      lacking.push_back(absl::StrCat(Percent(parts[left]), " of the keys have ", left, " of ", n, " copies"));
   }
   return lacking.empty() ? "" : " " + Sentence(absl::StrJoin(lacking, ", "));
 }

@@ -79,7 +79,8 @@ void CheckBackup(Checkup& checkup) {
       {.kind = "backup",
        .severity = Severity::kWarning,
        .title = "The backup is overdue",
-       .cause = "The last complete one was taken " + RoundedDuration(checkup.now_ms - last_ms) + " ago.",
+       .cause = "The last complete one was taken " +
+                HumanDuration(std::max<int64_t>(checkup.now_ms - last_ms, 0)) + " ago.",
        .impact = "Later writes cannot be restored.",
        .steps = {{"Take one now, or see why the scheduled ones fail:",
                   {"gyre cluster backup DIRECTORY", "sudo journalctl -u gyre-backup -n 50"}}},
@@ -100,7 +101,7 @@ void CheckPartitions(Checkup& checkup) {
         return {
             .severity = Severity::kWarning,
             .title = fullness(&node) >= 1 ? " full" : " nearly full",
-            .cause = "It has reached " + RoundedPercent(fullness(&node)) +
+            .cause = "It has reached " + Percent(fullness(&node)) +
                      " of limits.partition_rows or limits.partition_bytes.",
             .impact =
                 "A full partition refuses new keys. Deleted and expired keys count only from ten times the "

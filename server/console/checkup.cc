@@ -81,7 +81,7 @@ std::string Checkup::KeysThatAre(double Quorums::*part) const {
     if (each.*part > 0) parts.insert(each.*part);
   }
   if (parts.empty()) return "";
-  return (parts.size() > 1 ? "up to " : "") + RoundedPercent(*parts.rbegin()) + " of the keys in " +
+  return (parts.size() > 1 ? "up to " : "") + Percent(*parts.rbegin()) + " of the keys in " +
          KeyspacesWhere([&](const Quorums& each) { return each.*part > 0; });
 }
 

@@ -84,9 +84,10 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
     finding.cause.clear();
     finding.steps.clear();
   }
-  finding.cause += "On " + node.id() + ", " + RoundedBytes(free) + " of " + RoundedBytes(size) + " are free" +
+  finding.cause += "On " + node.id() + ", " + HumanBytes(static_cast<uint64_t>(free)) + " of " +
+                   HumanBytes(static_cast<uint64_t>(size)) + " are free" +
                    (free < reserve ? ", less than the reserve of " : ", and the reserve is ") +
-                   RoundedBytes(reserve) + ".";
+                   HumanBytes(static_cast<uint64_t>(reserve)) + ".";
 
   if (RefusesWrites(node) && checkup.AwaitsMovedRows(node)) {
     finding.cause += " A rebalance is adding data.";
@@ -98,12 +99,14 @@ Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding fin
   const double foreign = size - free - metric("gyre_disk_occupied_bytes");
   const bool mostly_foreign = foreign > (size - free) / 2;
   if (mostly_foreign)
-    finding.cause += " Files outside the data directory take " + RoundedBytes(foreign) + ".";
+    finding.cause +=
+        " Files outside the data directory take " + HumanBytes(static_cast<uint64_t>(foreign)) + ".";
 
   const double garbage = metric("gyre_store_garbage_bytes");
   const bool much_garbage = garbage > std::max(reserve, free) / 4;
   if (much_garbage)
-    finding.cause += " About " + RoundedBytes(garbage) + " are garbage from deletes and overwrites.";
+    finding.cause +=
+        " About " + HumanBytes(static_cast<uint64_t>(garbage)) + " are garbage from deletes and overwrites.";
   if (metric("gyre_store_snapshots") > 0) {
     finding.cause += " A running backup keeps deleted and overwritten values on disk.";
     finding.steps.push_back(

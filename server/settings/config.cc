@@ -10,9 +10,9 @@
 #include <sstream>
 #include <toml++/toml.h>
 
-#include "proto/support/input/file_kind.h"
 #include "proto/support/input/host_port.h"
 #include "proto/support/input/toml_text.h"
+#include "proto/support/text/encoding.h"
 #include "server/security/permissions.h"
 #include "server/settings/settings.h"
 #include "server/settings/share_rules.h"
@@ -51,9 +51,8 @@ GivenSettings Defaults() {
 std::optional<std::string> TextOf(SettingKind kind, const toml::node& node) {
   const bool number = kind == SettingKind::kNumber || kind == SettingKind::kMillis ||
                       kind == SettingKind::kBytes || kind == SettingKind::kMemory;
-  const bool text = kind != SettingKind::kNumber && kind != SettingKind::kMillis &&
-                    kind != SettingKind::kAddresses && kind != SettingKind::kTexts &&
-                    kind != SettingKind::kSwitch;
+  const bool text = kind != SettingKind::kNumber && kind != SettingKind::kAddresses &&
+                    kind != SettingKind::kTexts && kind != SettingKind::kSwitch;
   if (kind == SettingKind::kSwitch && node.is_boolean()) return node.as_boolean()->get() ? "true" : "false";
   if (number && node.is_integer()) return std::to_string(node.as_integer()->get());
   if (text && node.is_string()) return node.as_string()->get();
@@ -88,8 +87,9 @@ std::vector<std::string> ItemsOf(const std::string& file, const toml::node& node
 std::string_view WrittenAs(SettingKind kind) {
   switch (kind) {
     case SettingKind::kNumber:
-    case SettingKind::kMillis:
       return "a number without quotes";
+    case SettingKind::kMillis:
+      return "a number, or a quoted duration such as \"1h30m\"";
     case SettingKind::kBytes:
       return "a number, or a quoted one with KiB, MiB or GiB";
     case SettingKind::kMemory:
@@ -129,8 +129,9 @@ absl::Status ReadFile(const std::string& file, GivenSettings& given) {
   content.resize(static_cast<size_t>(in.gcount()));
   if (content.size() > kFileBytesMax) return Wrong(file, "the configuration is longer than 1 MiB");
 
-  if (const std::string why = WhyNoUtf8(content); !why.empty())
-    return Wrong(file, "the configuration " + why);
+  absl::StatusOr<std::string> decoded = DecodeText(content);
+  if (!decoded.ok()) return Wrong(file, "the configuration " + std::string(decoded.status().message()));
+  content = *std::move(decoded);
   if (NestsTooDeeply(content)) return Wrong(file, "a key has more dotted parts than any setting");
   toml::table root;
   try {

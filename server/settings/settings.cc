@@ -11,6 +11,7 @@
 
 #include "proto/support/input/host_port.h"
 #include "proto/support/input/nearest.h"
+#include "proto/support/numbers/number_input.h"
 #include "ring/node_names.h"
 #include "ring/regions.h"
 
@@ -95,7 +96,9 @@ std::optional<SettingValue> Understand(const Setting& setting, std::string_view 
     case SettingKind::kMillis:
     case SettingKind::kBytes: {
       const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
-      const auto number = size ? ParseSize(text) : ParseNumber(text);
+      std::optional<int64_t> number = size ? ParseSize(text) : ParseNumber(text);
+      if (const auto duration = ParseDuration(text); duration && setting.kind == SettingKind::kMillis)
+        number = duration->count();
       if (!number || !within(*number)) return std::nullopt;
       value.number = *number;
       return value;
@@ -131,29 +134,6 @@ std::string Quoted(std::string_view text) {
 }
 
 }  // namespace
-
-std::optional<int64_t> ParseSize(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {{"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}};
-  int64_t unit = 1;
-  for (const auto& [suffix, bytes] : kUnits) {
-    if (!text.ends_with(suffix)) continue;
-    unit = bytes;
-    text.remove_suffix(suffix.size());
-    while (text.ends_with(' ')) text.remove_suffix(1);
-  }
-  if (unit > 1 && text.find('.') != std::string_view::npos) {
-    double number = 0;
-    const auto [end, error] =
-        std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
-    const double bytes = number * static_cast<double>(unit);
-    if (error != std::errc() || end != text.data() + text.size() || bytes < 0 || bytes > 0x1p62)
-      return std::nullopt;
-    return static_cast<int64_t>(bytes);
-  }
-  const std::optional<int64_t> number = ParseNumber(text);
-  if (!number || *number < 0 || *number > std::numeric_limits<int64_t>::max() / unit) return std::nullopt;
-  return *number * unit;
-}
 
 const Setting* FindSetting(std::string_view name) {
   for (const Setting& setting : Settings()) {
@@ -237,8 +217,8 @@ std::string Expected(const Setting& setting) {
 }
 
 std::string ToToml(const Setting& setting, std::string_view text) {
-  const bool bare = setting.kind == SettingKind::kNumber || setting.kind == SettingKind::kMillis ||
-                    setting.kind == SettingKind::kSwitch;
+  const bool bare = setting.kind == SettingKind::kNumber || setting.kind == SettingKind::kSwitch ||
+                    (setting.kind == SettingKind::kMillis && ParseNumber(text));
   if (bare) return std::string(text);
   if (setting.kind != SettingKind::kAddresses && setting.kind != SettingKind::kTexts) return Quoted(text);
   std::string list;

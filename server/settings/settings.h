@@ -67,9 +67,6 @@ bool IsSection(std::string_view section);
 // The value of `text`, or INVALID_ARGUMENT: "NAME must be …, not TEXT".
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text);
 
-// The bytes of "4096" or "1.5MiB"; nullopt if the text is no size.
-std::optional<int64_t> ParseSize(std::string_view text);
-
 // The parts of a list of texts: separated by commas and ends of lines, with one blank where there is white
 // space between words. What has no words is no part.
 std::vector<std::string> TidyTexts(std::string_view text);

@@ -3,6 +3,7 @@
 
 #include <absl/strings/str_split.h>
 
+#include "proto/support/numbers/number_input.h"
 #include "server/security/permissions.h"
 #include "server/settings/settings.h"
 

@@ -20,7 +20,7 @@ std::string Quoted(const std::string& word) {
 
 void CheckTexts(const std::string& word) {
   assert(FromBase64(ToBase64(word)) == word);
-  if (const auto bytes = FromBase64(word)) assert(bytes->size() <= word.size() / 4 * 3);
+  if (const auto bytes = FromBase64(word)) assert(bytes->size() <= word.size() * 3 / 4);
   if (const auto replicas = ParseReplicas(word)) assert(ParseReplicas(ToText(*replicas)) == replicas);
   if (const auto duration = ParseDuration(word)) assert(duration->count() >= 0);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cassert>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -54,13 +55,13 @@ void TryFile(std::string_view text, const RowForm& form, size_t step) {
   if (!input.ok()) return;
   const auto rows = Rows::Of(**input, form);
   if (!rows.ok()) return;
+  const bool is_json = (*rows)->what().starts_with("JSON");
   uint64_t line = 0;
   for (Row row; (*rows)->Next(row).value_or(false); line = row.line) {
-    assert((*rows)->is_json() ? row.line >= line : row.line > line);
+    assert(is_json ? row.line >= line : row.line > line);
     assert(!row.status.ok() || (!row.key.empty() && !row.values.empty()));
     // A rejected row that nobody has corrected is rejected again.
-    if (!row.status.ok() && !(*rows)->is_json())
-      assert(!ReadTableRow(row.header, row.text, row.form).status.ok());
+    if (!row.status.ok() && !is_json) assert(!ReadTableRow(row.header, row.text, row.form).status.ok());
   }
 }
 
@@ -72,7 +73,8 @@ void Try(uint8_t options, std::string_view text) {
           {.value = has(5) ? "*" : "",
            .no_header = has(6),
            .separator = has(2) ? separator : '\0',
-           .no_quotes = has(3)},
+           .quotes = has(3) ? std::optional(false) : std::nullopt,
+           .escapes = has(4) ? std::optional(true) : std::nullopt},
           has(7) ? 1 : text.size());
 }
 

@@ -8,7 +8,8 @@
 #include <vector>
 
 #include "client/backup/format/names.h"
-#include "proto/support/input/file_kind.h"
+#include "proto/support/text/encoding.h"
+#include "proto/support/text/utf8.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {
@@ -123,13 +124,11 @@ class Builder {
 
 // Of the last character of `read`.
 std::string PlaceOf(std::string_view read) {
-  if (read.starts_with("\xef\xbb\xbf")) read.remove_prefix(3);
   const std::string_view before = read.substr(0, read.empty() ? 0 : read.size() - 1);
   const size_t line = before.rfind('\n');
   const std::string_view in_line = read.substr(line == before.npos ? 0 : line + 1);
-  const auto begins = [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; };
   return "line " + std::to_string(std::ranges::count(before, '\n') + 1) + ", column " +
-         std::to_string(std::max<std::ptrdiff_t>(std::ranges::count_if(in_line, begins), 1));
+         std::to_string(CountCharacters(in_line.substr(0, in_line.size() - 1)) + 1);
 }
 
 }  // namespace
@@ -139,7 +138,9 @@ absl::StatusOr<Json> ParseJson(std::string_view text, const JsonLimits& limits) 
     return absl::InvalidArgumentError("it is longer than the " + std::to_string(limits.bytes) +
                                       " bytes that are read");
   }
-  if (const std::string why = WhyNoUtf8(text); !why.empty()) return absl::InvalidArgumentError("this " + why);
+  const absl::StatusOr<std::string> decoded = DecodeText(text);
+  if (!decoded.ok()) return absl::InvalidArgumentError("this " + std::string(decoded.status().message()));
+  text = *decoded;
   const char* const begin = text.data();
   const char* reached = begin;
   Builder builder(limits);

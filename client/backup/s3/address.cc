@@ -3,7 +3,10 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
+#include <absl/strings/str_replace.h>
 #include <algorithm>
+#include <curl/curl.h>
+#include <memory>
 #include <string_view>
 
 namespace gyre::backup::s3 {
@@ -22,18 +25,10 @@ bool IsWord(std::string_view text, std::string_view punctuation, size_t bytes_ma
          std::ranges::all_of(text, [&](char c) { return IsAlnumOr(c, punctuation); });
 }
 
-std::string PercentEncode(std::string_view text, std::string_view kept) {
-  constexpr char kDigits[] = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (IsAlnumOr(c, kept)) {
-      encoded += c;
-    } else {
-      encoded += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return encoded;
+std::string PercentEncode(const std::string& text) {
+  const std::unique_ptr<char, void (*)(void*)> encoded(
+      curl_easy_escape(nullptr, text.c_str(), static_cast<int>(text.size())), curl_free);
+  return encoded.get();
 }
 
 absl::Status BadLocation(const std::string& why) {
@@ -90,10 +85,10 @@ std::string BucketUrl(const std::string& endpoint, const std::string& region, co
 }
 
 std::string PathAndQuery(const std::string& key, const std::map<std::string, std::string>& query) {
-  std::string text = "/" + PercentEncode(key, "-._~/");
+  std::string text = "/" + absl::StrReplaceAll(PercentEncode(key), {{"%2F", "/"}});
   char separator = '?';
   for (const auto& [name, value] : query) {
-    text += separator + name + "=" + PercentEncode(value, "-._~");
+    text += separator + name + "=" + PercentEncode(value);
     separator = '&';
   }
   return text;

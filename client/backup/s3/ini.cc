@@ -9,20 +9,17 @@
 #include <filesystem>
 #include <fstream>
 
+#include "proto/support/text/encoding.h"
+
 namespace gyre::backup::s3 {
 namespace {
 
 constexpr std::streamsize kIniBytesMax = 1 << 20;
 constexpr char kCommandSetting[] = "credential_process";  // its quotes and comments are left to the shell
 
-std::string AsPlainLines(std::string text) {
-  // PowerShell writes UTF-16. Keys, regions and endpoints are ASCII, so every other byte of them is zero.
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
-    text.erase(0, 2);
-    std::erase(text, '\0');
-  }
+std::string AsPlainLines(const std::string& text) {
   // The last is a no-break space, which comes with text that is copied from a web page.
-  return absl::StrReplaceAll(text, {{"\xEF\xBB\xBF", ""}, {"\r\n", "\n"}, {"\r", "\n"}, {"\xC2\xA0", " "}});
+  return absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}, {"\xC2\xA0", " "}});
 }
 
 // A secret may hold '#' or ';', so only one that follows a space begins a comment.
@@ -56,7 +53,9 @@ bool IsAssignment(absl::string_view line) {
 
 }  // namespace
 
-absl::StatusOr<Ini> ParseIni(std::string text) {
+absl::StatusOr<Ini> ParseIni(std::string_view bytes) {
+  const absl::StatusOr<std::string> text = DecodeText(bytes);
+  if (!text.ok()) return absl::InvalidArgumentError("it " + std::string(text.status().message()));
   Ini ini;
   IniSection* section = nullptr;
   std::string parent;  // the last name without a value, and a dot
@@ -64,7 +63,7 @@ absl::StatusOr<Ini> ParseIni(std::string text) {
   std::string last;  // the name whose value a line with more indentation continues
   size_t last_indent = 0;
   int number = 0;
-  for (const absl::string_view whole : absl::StrSplit(AsPlainLines(std::move(text)), '\n')) {
+  for (const absl::string_view whole : absl::StrSplit(AsPlainLines(*text), '\n')) {
     ++number;
     const absl::string_view line = absl::StripAsciiWhitespace(whole);
     if (line.empty() || line[0] == '#' || line[0] == ';') continue;

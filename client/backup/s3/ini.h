@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 #include <map>
 #include <string>
+#include <string_view>
 
 namespace gyre::backup::s3 {
 
@@ -13,7 +14,7 @@ using Ini = std::map<std::string, IniSection>;
 
 // Accepts byte order marks, any line ends, comments and quotes. A value may go on in indented lines, which
 // are joined by spaces. An error has the number of the line and never its text, which may be a key.
-absl::StatusOr<Ini> ParseIni(std::string text);
+absl::StatusOr<Ini> ParseIni(std::string_view bytes);
 
 // A file that is absent counts as empty.
 absl::StatusOr<Ini> ReadIni(const std::string& path);

@@ -5,7 +5,10 @@
 #include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_replace.h>
 #include <algorithm>
+#include <curl/curl.h>
+#include <memory>
 #include <pugixml.hpp>
 
 #include "client/backup/s3/rules.h"
@@ -15,17 +18,11 @@ namespace {
 
 // S3 encodes listed keys as forms are encoded, so '+' is a space.
 std::string DecodeListedKey(absl::string_view text) {
-  std::string key;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-        absl::ascii_isxdigit(text[i + 2])) {
-      key += static_cast<char>(std::stoi(std::string(text.substr(i + 1, 2)), nullptr, 16));
-      i += 2;
-    } else {
-      key += text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return key;
+  const std::string spaced = absl::StrReplaceAll(text, {{"+", " "}});
+  int size = 0;
+  const std::unique_ptr<char, void (*)(void*)> key(curl_easy_unescape(nullptr, spaced.c_str(), 0, &size),
+                                                   curl_free);
+  return {key.get(), static_cast<size_t>(size)};
 }
 
 }  // namespace

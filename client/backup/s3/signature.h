@@ -1,7 +1,7 @@
 // Signs a request with AWS Signature Version 4.
 //
-// CURLOPT_AWS_SIGV4 will not do: libcurl 8.14 signs "%2B" in a query as "%20". The service then refuses each
-// listing whose prefix or continuation token holds a '+'.
+// CURLOPT_AWS_SIGV4 will not do: libcurl 8.14, which Debian 13 has, signs "%2B" in a query as "%20". The
+// service then refuses each listing whose prefix or continuation token holds a '+'.
 #pragma once
 
 #include <absl/time/time.h>

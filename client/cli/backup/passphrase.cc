@@ -16,6 +16,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
 #include "proto/support/numbers/number_text.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre::cli {
 namespace {
@@ -47,9 +48,11 @@ absl::StatusOr<std::string> PassphraseIn(const absl::StatusOr<std::string>& give
                                          bool is_new) {
   if (!given.ok()) return given.status();
   const auto refuse = [&](const std::string& why) { return absl::InvalidArgumentError(source + " " + why); };
-  std::string text(absl::StripAsciiWhitespace(absl::StripPrefix(*given, "\xef\xbb\xbf")));
+  const absl::StatusOr<std::string> decoded = DecodeText(*given);
+  if (!decoded.ok()) return refuse(std::string(decoded.status().message()));
+  std::string text(absl::StripAsciiWhitespace(*decoded));
   if (text.empty()) return refuse("is empty");
-  if (!IsUtf8(text) || text.find('\0') != text.npos) return refuse("is not UTF-8 text; save it as UTF-8");
+  if (!IsUtf8(text)) return refuse("is not UTF-8 text; save it as UTF-8");
   if (text.find_first_of("\r\n") != text.npos) return refuse("has several lines; give only the passphrase");
   if (std::ranges::any_of(text, absl::ascii_iscntrl)) return refuse("has a control character; remove it");
   if (text.size() > kPassphraseBytesMax) return refuse("has more than " + ExactBytes(kPassphraseBytesMax));

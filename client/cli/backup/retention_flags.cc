@@ -2,6 +2,7 @@
 #include "client/cli/backup/retention_flags.h"
 
 #include <CLI/CLI.hpp>
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_cat.h>
 
 #include "client/cli/base/options.h"
@@ -31,7 +32,7 @@ void AddRetention(CLI::App& command, backup::RetentionChange& change) {
       ->type_name("COUNT")
       ->transform(WholeNumber(1, kCountMax));
   const auto take_age = [&change](const std::string& text) {
-    if (text.ends_with('m'))
+    if (const size_t m = text.find('m'); m != text.npos && !absl::ascii_isalpha(text[m + 1]))
       throw CLI::ValidationError("--keep-for",
                                  "m could mean minutes or months; write mo for months, or use h or s");
     change.age_ms = ParseKeepFor(text);
@@ -55,7 +56,7 @@ void AddRetention(CLI::App& command, backup::RetentionChange& change) {
 std::optional<uint64_t> ParseKeepFor(std::string_view text) {
   const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
   const std::string_view unit = text.substr(digits);
-  const int64_t days = unit == "w" ? 7 : unit == "mo" ? 31 : unit == "y" ? 366 : 1;
+  const int64_t days = unit == "mo" ? 31 : unit == "y" ? 366 : 1;
   const auto duration =
       days == 1 ? ParseDuration(text) : ParseDuration(std::string(text.substr(0, digits)) + "d");
   if (!duration || duration->count() > INT64_MAX / days) return std::nullopt;

@@ -11,6 +11,7 @@
 #include "client/cli/base/characters.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/text.h"
+#include "proto/support/text/utf8.h"
 
 namespace gyre::cli {
 namespace {
@@ -21,13 +22,11 @@ constexpr size_t kCutColumnsMin = 12;
 // Names of hosts and keys often differ only at their ends, so both ends stay. REQUIRES: `text` is UTF-8.
 std::string WithoutMiddle(const std::string& text, size_t columns) {
   if (ColumnsOf(text) <= columns) return text;
-  const auto splits = [&](size_t at) { return (static_cast<uint8_t>(text[at]) & 0xc0) == 0x80; };
   // No character takes more columns than bytes.
-  size_t head = (columns - 2) / 2;
-  size_t tail = text.size() - (columns - 3 - head);
-  while (splits(head)) --head;
-  while (splits(tail)) ++tail;
-  return text.substr(0, head) + "..." + text.substr(tail);
+  const size_t head = (columns - 2) / 2;
+  const size_t tail = Utf8Prefix(text, text.size() - (columns - 3 - head) - 1).size();
+  return std::string(Utf8Prefix(text, head)) + "..." +
+         text.substr(tail + Utf8SequenceBytes(std::string_view(text).substr(tail)));
 }
 
 // A width of 0 leaves the column out.

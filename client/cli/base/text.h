@@ -12,8 +12,9 @@
 
 #include "client/notation/notation.h"
 #include "gyre/types.h"
-#include "proto/support/input/utf8.h"
+#include "proto/support/numbers/number_input.h"
 #include "proto/support/numbers/number_text.h"
+#include "proto/support/text/utf8.h"
 #include "ring/hex.h"
 #include "ring/shell_word.h"
 
@@ -22,7 +23,6 @@ namespace gyre::cli {
 using notation::AddBytes;
 using notation::AddKeyState;
 using notation::FromBase64;
-using notation::ParseDuration;
 using notation::ParseReplicas;
 using notation::RowJson;
 using notation::RowValue;

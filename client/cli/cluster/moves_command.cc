@@ -13,6 +13,7 @@
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/advice.h"
 #include "client/cli/cluster/leavers.h"
+#include "proto/support/numbers/number_input.h"
 
 namespace gyre::cli {
 namespace {
@@ -221,12 +222,10 @@ void Abort(Session& session) {
 }
 
 uint64_t RateOf(const std::string& text) {
-  uint64_t rate = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), rate);
-  if (error != std::errc() || end != text.data() + text.size() || rate == 0) {
-    throw CLI::ValidationError("BYTES_PER_SECOND", "must be a whole number above 0, not \"" + text + "\"");
-  }
-  return rate;
+  const int64_t rate = ParseSize(text).value_or(0);
+  if (rate > 0) return static_cast<uint64_t>(rate);
+  throw CLI::ValidationError("BYTES_PER_SECOND",
+                             "must be a size above 0, such as 20MiB, not \"" + text + "\"");
 }
 
 }  // namespace
@@ -259,12 +258,12 @@ void AddMovesCommand(CLI::App& cluster, Session& session) {
   CLI::App* rate =
       moves->add_subcommand("rate", "Limit each node's transfer rate for rebalances and refills");
   const auto text = std::make_shared<std::string>();
-  rate->add_option("BYTES_PER_SECOND", *text, "The limit; 17179869184 means unlimited")->required();
+  rate->add_option("BYTES_PER_SECOND", *text, "The limit; 16GiB means unlimited")->required();
   Explain(*rate,
           "Without a limit, nodes use whatever capacity client requests leave free. Each row counts as at "
           "least 1024 bytes.",
-          {{"Allow 20 MB a second", "gyre cluster moves rate 20000000"},
-           {"Remove the limit", "gyre cluster moves rate 17179869184"}});
+          {{"Allow 20 MiB a second", "gyre cluster moves rate 20MiB"},
+           {"Remove the limit", "gyre cluster moves rate 16GiB"}});
   rate->callback([&session, text] { Control(session, {.bytes_per_second = RateOf(*text)}); });
   moves->callback([&session, moves] {
     if (moves->get_subcommands().empty()) Show(session);

@@ -17,7 +17,6 @@ Json RingJson(const ClusterInfo& info) {
   for (const NodeStatus& node : info.nodes) {
     Json tokens = Json::array();
     for (const uint64_t token : node.tokens) tokens.push_back(ToHex(token));
-    // deploy/rolling-restart relies on the order of the first three fields.
     members.push_back({{"id", node.id},
                        {"address", node.address},
                        {"zone", node.zone},

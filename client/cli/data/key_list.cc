@@ -6,7 +6,7 @@
 
 #include "client/cli/base/text.h"
 #include "client/cli/data/json_text.h"
-#include "proto/support/input/file_kind.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre::cli {
 namespace {
@@ -15,14 +15,17 @@ constexpr std::string_view kEncodedKey = "gyre-base64:";
 
 bool IsBlankLine(const std::string& line) { return line.find_first_not_of(" \t") == std::string::npos; }
 
+bool IsQuoted(const std::string& line) {
+  return line.size() > 1 && line.starts_with('"') && line.ends_with('"');
+}
+
 }  // namespace
 
 std::string LineOfKey(const std::string& key) {
   // The first line decides how a list is read, and sort or grep can make any line the first.
   const bool misread = key.find_first_of(std::string_view("\n\r\t\0", 4)) != std::string::npos ||
-                       IsBlankLine(key) || key.starts_with(kEncodedKey) || key.starts_with("\xef\xbb\xbf") ||
-                       key.starts_with("\x1f\x8b") || !KeyList::MayBeKey(KeyList::FormOf(key)) ||
-                       !WhyNoUtf8(key + '\n').empty();
+                       IsBlankLine(key) || key.starts_with(kEncodedKey) || key.starts_with(kByteOrderMark) ||
+                       !KeyList::MayBeKey(KeyList::FormOf(key)) || !IsUtf8(key) || IsQuoted(key);
   return misread ? std::string(kEncodedKey) + ToBase64(key) : key;
 }
 
@@ -101,6 +104,14 @@ absl::Status KeyList::ChooseForm(const std::string& first) {
 
 absl::StatusOr<std::string> KeyList::KeyOf(std::string line) const {
   if (form_ == Form::kText) {
+    constexpr char kIfMeant[] = "; if the key is meant as it stands, write it as gyre-base64:BASE64";
+    if (IsQuoted(line))
+      return absl::InvalidArgumentError(absl::StrCat("is in quotes. Remove them, as jq -r does", kIfMeant));
+    if (!IsUtf8(line)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "is not UTF-8. If the list was saved on Windows, convert it with iconv -f WINDOWS-1252 -t UTF-8",
+          kIfMeant));
+    }
     if (!line.starts_with(kEncodedKey)) return line;
     std::optional<std::string> key = FromBase64(std::string_view(line).substr(kEncodedKey.size()));
     if (!key) return absl::InvalidArgumentError("has no base64 after " + std::string(kEncodedKey));
@@ -127,8 +138,6 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
   if (form_ == Form::kUnknown) {
     if (absl::Status status = ChooseForm(*line); !status.ok()) return status;
   }
-  if (form_ == Form::kText && line->starts_with('"') && line->ends_with('"')) ++quoted_;
-  if (form_ == Form::kText && !IsUtf8(*line)) ++not_utf8_;
   if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = number;
   absl::StatusOr<std::string> named = KeyOf(*std::move(line));
   if (!named.ok())
@@ -139,16 +148,6 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
 
 std::string KeyList::Warning() const {
   std::string warning = with_spaces_ == 0 ? "" : SpacesWarning(with_spaces_, first_with_spaces_);
-  if (quoted_ > 0) {
-    absl::StrAppend(&warning, warning.empty() ? "" : "; ",
-                    "keys in quotes, which are part of the key: ", quoted_,
-                    " (jq -r prints strings without them)");
-  }
-  if (not_utf8_ > 0) {
-    absl::StrAppend(&warning, warning.empty() ? "" : "; ",
-                    "keys that are not UTF-8, and were taken byte for byte: ", not_utf8_,
-                    " (if the list was saved on Windows, convert it with iconv -f WINDOWS-1252 -t UTF-8)");
-  }
   if (begins_with_array_) {
     absl::StrAppend(&warning, warning.empty() ? "" : "; ",
                     "the first line looks like a JSON array, but each line was taken as one key");

@@ -11,7 +11,7 @@
 namespace gyre::cli {
 
 // The line, without its end, that KeyList reads as `key`. That is the key itself, unless it would be taken
-// for something else, such as two keys. Then it is "gyre-base64:" and the key in base64.
+// for something else, such as two keys, or be refused. Then it is "gyre-base64:" and the key in base64.
 // A key such as ["user",1] stands as it is, so KeyList refuses a list with no other line.
 std::string LineOfKey(const std::string& key);
 // About keys for which HasStraySpace holds.
@@ -54,8 +54,6 @@ class KeyList {
   uint64_t line_ = 0;
   uint64_t with_spaces_ = 0;        // keys
   uint64_t first_with_spaces_ = 0;  // its line
-  uint64_t quoted_ = 0;             // keys
-  uint64_t not_utf8_ = 0;           // keys
 };
 
 }  // namespace gyre::cli

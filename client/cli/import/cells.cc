@@ -2,12 +2,40 @@
 #include "client/cli/import/cells.h"
 
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 #include "client/cli/data/json_text.h"
 
 namespace gyre::cli {
+namespace {
+
+constexpr std::string_view kEscapeLetters = "ntrbfv0";
+constexpr std::string_view kEscapedBytes = {"\n\t\r\b\f\v\0", 7};
+
+}  // namespace
+
+bool LooksEscaped(std::string_view text, const Record& record, char separator) {
+  size_t at = text.find('\\');
+  if (at == text.npos) return false;
+  if (separator != '\t') {
+    // JSON has escaped quotes too, but only between plain ones.
+    const auto escapes_all_quotes = [](const std::string& cell) {
+      return cell.find('"') != cell.npos && absl::StrReplaceAll(cell, {{"\\\"", ""}}).find('"') == cell.npos;
+    };
+    return record.has_bad_quote()
+               ? text.find("\\\"") != text.npos
+               : record.has_bare_quote && std::ranges::any_of(record.cells, escapes_all_quotes);
+  }
+  // An export would have doubled a backslash that begins no escape.
+  for (; at != text.npos; at = text.find('\\', at + 2)) {
+    if (at + 1 == text.size() || std::string_view("\\N\t\nntrbfv0").find(text[at + 1]) == text.npos)
+      return false;
+  }
+  return true;
+}
 
 std::string_view Trimmed(std::string_view cell) {
   cell.remove_prefix(std::min(cell.find_first_not_of(kBlanks), cell.size()));
@@ -65,6 +93,8 @@ void CellParser::Step(std::string_view& text) {
       return is_padding ? text.remove_prefix(1) : ReadDelimiter(text);
     case State::kAfterCr:
       return ReadAfterCr(text);
+    case State::kEscape:
+      return ReadEscape(text);
     case State::kDone:
       return;
   }
@@ -88,20 +118,39 @@ void CellParser::EndPlainCell() {
 }
 
 void CellParser::ReadPlain(std::string_view& text) {
-  const auto ends_cell = [this](char c) { return c == style_.separator || c == '\n' || c == '\r'; };
-  const std::string_view part(text.begin(), std::ranges::find_if(text, ends_cell));
+  const auto ends_part = [this](char c) {
+    return c == style_.separator || c == '\n' || c == '\r' || c == '\\';
+  };
+  const std::string_view part(text.begin(), std::ranges::find_if(text, ends_part));
   if (part.find('"') != part.npos) record_.has_bare_quote = true;
   Append(part);
   text.remove_prefix(part.size());
-  if (!text.empty()) EndPlainCell();
+  if (text.empty()) return;
+  if (text.front() != '\\') return EndPlainCell();
+  text.remove_prefix(1);
+  if (!style_.escapes) return Append("\\");
+  after_escape_ = std::exchange(state_, State::kEscape);
 }
 
 void CellParser::ReadQuoted(std::string_view& text) {
-  const std::string_view part = text.substr(0, text.find('"'));
+  const std::string_view part = text.substr(0, style_.escapes ? text.find_first_of("\"\\") : text.find('"'));
   record_.lines += std::ranges::count(part, '\n') + (style_.cr_ends ? std::ranges::count(part, '\r') : 0);
   Append(part);
-  if (part.size() < text.size()) state_ = State::kAtQuote;
+  after_escape_ = State::kQuoted;
+  if (part.size() < text.size()) state_ = text[part.size()] == '"' ? State::kAtQuote : State::kEscape;
   text.remove_prefix(std::min(part.size() + 1, text.size()));
+}
+
+// After a backslash, a separator, a line break or a quote stands for itself.
+void CellParser::ReadEscape(std::string_view& text) {
+  const size_t letter = kEscapeLetters.find(text.front());
+  const bool keeps_cells = !record_.too_many_cells && !record_.too_long();
+  if (text.front() == 'N' && keeps_cells && record_.cells.back().empty())
+    record_.nulls.push_back(record_.cells.size() - 1);
+  record_.lines += text.front() == '\n';
+  Append(letter == text.npos ? text.substr(0, 1) : kEscapedBytes.substr(letter, 1));
+  text.remove_prefix(1);
+  state_ = after_escape_;
 }
 
 void CellParser::ReadDelimiter(std::string_view& text) {
@@ -131,6 +180,8 @@ void CellParser::ReadAfterCr(std::string_view& text) {
 }
 
 void CellParser::End() {
+  if (state_ == State::kEscape) Append("\\");
+  if (state_ == State::kEscape) state_ = after_escape_;
   if (state_ == State::kBeforeCell) BeginCell();
   if (state_ == State::kPlain) EndPlainCell();
   record_.open_quote = state_ == State::kQuoted;

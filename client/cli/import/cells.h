@@ -23,14 +23,16 @@ struct CellStyle {
   bool padded = false;   // Spaces around a cell are layout. Otherwise they belong to it.
   bool quotes = true;    // If false, no cell is quoted.
   bool cr_ends = false;  // A carriage return alone ends a record, too.
+  bool escapes = false;  // A backslash begins an escape, as in the exports of PostgreSQL and MySQL.
 
-  CellStyle WithoutQuotes() const { return {separator, padded, false, cr_ends}; }
+  CellStyle WithoutQuotes() const { return {separator, padded, false, cr_ends, escapes}; }
 };
 
 // One row of a table as it is written. It spans several lines if a quoted cell contains line breaks.
 struct Record {
   Cells cells = {};
-  uint64_t bytes = 0;  // including the line ending; 0 at the end of the text
+  std::vector<size_t> nulls = {};  // the cells that were written as \N, in order
+  uint64_t bytes = 0;              // including the line ending; 0 at the end of the text
   uint64_t lines = 1;
   bool has_bare_quote = false;  // in a cell that is not quoted, as in 24" screen
 
@@ -62,7 +64,7 @@ class CellParser {
   Record Take() && { return std::move(record_); }
 
  private:
-  enum class State : uint8_t { kBeforeCell, kPlain, kQuoted, kAtQuote, kAfterCell, kAfterCr, kDone };
+  enum class State : uint8_t { kBeforeCell, kPlain, kQuoted, kAtQuote, kAfterCell, kAfterCr, kEscape, kDone };
 
   void Step(std::string_view& text);
   void BeginCell();
@@ -70,12 +72,14 @@ class CellParser {
   void EndPlainCell();
   void ReadPlain(std::string_view& text);
   void ReadQuoted(std::string_view& text);
+  void ReadEscape(std::string_view& text);
   void ReadDelimiter(std::string_view& text);
   void ReadAfterCr(std::string_view& text);
   void End();
 
   const CellStyle style_;
   State state_ = State::kBeforeCell;
+  State after_escape_ = State::kPlain;
   Record record_;
 };
 
@@ -83,6 +87,9 @@ class CellParser {
 Record ParseRecord(std::string_view text, CellStyle style);
 // Parses the record at `offset` without consuming it. Stops early if it is too long. Fails as `input` does.
 absl::StatusOr<Record> PeekRecord(TextInput& input, size_t offset, CellStyle style);
+
+// Whether a record that was parsed without escapes may have them. `text` is the record as it is written.
+bool LooksEscaped(std::string_view text, const Record& record, char separator);
 
 // Without blanks at its ends.
 std::string_view Trimmed(std::string_view cell);

@@ -22,18 +22,6 @@ bool BeginsJson(std::string_view line) {
                               : line[next] == '{' || line[next] == ']';
 }
 
-// Whether a line begins with a whole object.
-bool HoldsObject(std::string_view line) {
-  line = Trimmed(line);
-  JsonEnd end;
-  for (const char c : line) {
-    if (end.Take(c)) return line.front() == '{';
-  }
-  return false;
-}
-
-bool IsJsonLine(std::string_view line) { return BeginsJson(line) && CheckJson(line).ok(); }
-
 // Consumes the lines that `form` skips, and then blank ones. Returns the number of the next line.
 absl::StatusOr<uint64_t> SkipToContent(TextInput& input, const RowForm& form) {
   for (uint64_t number = 1;;) {
@@ -50,9 +38,10 @@ absl::StatusOr<uint64_t> SkipToContent(TextInput& input, const RowForm& form) {
 
 // Objects that each have their own line are read by lines, because then a damaged one costs only that line.
 RowsOr JsonFrom(TextInput& input, const RowForm& form, std::string_view first, uint64_t number) {
-  bool by_lines = HoldsObject(first);
+  const int objects = ObjectsIn(first);
+  bool by_lines = objects == 1;
   // If the first object is the damaged one, the second line shows it. Within an object it would be indented.
-  if (!by_lines && first.starts_with('{')) {
+  if (objects == 0 && first.starts_with('{')) {
     const absl::StatusOr<std::string_view> second = input.PeekLine(first.size(), TextInput::kLineBytesMax);
     if (!second.ok()) return second.status();
     by_lines = second->starts_with('{') && CheckJson(*second).ok();
@@ -60,40 +49,13 @@ RowsOr JsonFrom(TextInput& input, const RowForm& form, std::string_view first, u
   return JsonRows(input, form, by_lines ? JsonLayout::kLines : JsonLayout::kObjects, number);
 }
 
-// The first line before `end` that passes `test`, and is not part of a quoted cell.
-const RecordAhead* FindLine(const TableStart& start, size_t end, bool (*test)(std::string_view)) {
-  for (const RecordAhead& ahead : start.readings().front().records) {
-    if (ahead.offset < end && test(start.TextOf(ahead)) && !start.IsWithinRow(ahead.offset)) return &ahead;
-  }
-  return nullptr;
-}
-
-RowsOr AsTable(TextInput& input, RowForm form, absl::StatusOr<TableHeader> header) {
-  const absl::Status status = header.ok() ? CheckHeaderIsNoRow(*header, form) : header.status();
-  if (!status.ok()) return absl::InvalidArgumentError(absl::StrCat(input.name(), " ", status.message()));
-  return TableRows(input, std::move(form), *std::move(header));
-}
-
-// The file does not begin with JSON. It may still be JSON lines whose first lines are damaged.
-RowsOr TableOrDamagedJson(TextInput& input, RowForm form, uint64_t number) {
+RowsOr TableFrom(TextInput& input, RowForm form, uint64_t number) {
   const absl::StatusOr<TableStart> start = TableStart::Peek(input, number, form);
   if (!start.ok()) return start.status();
   absl::StatusOr<TableHeader> header = FindHeader(*start, form);
-  if (!form.HasHeader()) return AsTable(input, std::move(form), std::move(header));
-  const size_t end = header.ok() ? header->end : start->text().size();
-  const auto is_layout = [](std::string_view line) {
-    return BeginsJson(line) && (Trimmed(line).starts_with('[') || line.find('"') == line.npos);
-  };
-  const RecordAhead* const object = FindLine(*start, end, IsJsonLine);
-  const RecordAhead* const layout = header.ok() ? nullptr : FindLine(*start, end, is_layout);
-  // JSON that is laid out over several lines would fail in each of them.
-  if (layout != nullptr && (object == nullptr || layout->offset <= object->offset)) {
-    return absl::InvalidArgumentError(absl::StrCat(input.name(),
-                                                   " has other text above its JSON, which begins in line ",
-                                                   layout->line, ": remove that"));
-  }
-  if (object != nullptr) return JsonRows(input, form, JsonLayout::kLines, number);
-  return AsTable(input, std::move(form), std::move(header));
+  const absl::Status status = header.ok() ? CheckHeaderIsNoRow(*header, form) : header.status();
+  if (status.ok()) return TableRows(input, std::move(form), *std::move(header));
+  return absl::InvalidArgumentError(absl::StrCat(input.name(), " ", status.message()));
 }
 
 }  // namespace
@@ -107,15 +69,8 @@ RowsOr Rows::Of(TextInput& input, const RowForm& form) {
   if (!number.ok()) return number.status();
   const std::string_view first = *input.PeekLine(0, TextInput::kLineBytesMax);  // It is in memory already.
   if (first.empty()) return JsonRows(input, form, JsonLayout::kLines, *number);
-  if (!form.HasHeader() || !BeginsJson(first)) return TableOrDamagedJson(input, form, *number);
-  // The name of a column may look like JSON. --separator says that the file is a table, if it can be one.
-  if (form.separator != '\0' && !IsJsonLine(first)) {
-    const absl::StatusOr<TableStart> start = TableStart::Peek(input, *number, form);
-    if (!start.ok()) return start.status();
-    absl::StatusOr<TableHeader> header = FindHeader(*start, checked);
-    if (header.ok() && header->offset == 0) return AsTable(input, form, std::move(header));
-  }
-  return JsonFrom(input, form, *input.PeekLine(0, TextInput::kLineBytesMax), *number);
+  if (form.HasHeader() && BeginsJson(first)) return JsonFrom(input, form, first, *number);
+  return TableFrom(input, form, *number);
 }
 
 }  // namespace gyre::cli

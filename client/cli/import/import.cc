@@ -33,10 +33,11 @@ Json TextJson(const Row& row) {
   if (!row.form.key_template.empty()) json["key_template"] = row.form.key_template;
   if (!row.form.value.empty()) json["value_field"] = row.form.value;
   if (!row.form.base64.empty()) json["base64"] = absl::StrJoin(row.form.base64, ",");
+  if (row.form.no_expiry) json["no_expiry"] = true;
   if (row.header.empty()) return json;
   if (row.form.separator != '\0') json["separator"] = std::string(1, row.form.separator);
-  if (row.form.no_quotes) json["no_quotes"] = true;
-  if (row.form.value_is_implied) json["value_implied"] = true;
+  if (row.form.quotes) json[*row.form.quotes ? "quotes" : "no_quotes"] = true;
+  if (row.form.escapes) json[*row.form.escapes ? "escapes" : "no_escapes"] = true;
   return json;
 }
 
@@ -72,8 +73,9 @@ const absl::StatusOr<ClusterClock>& Import::AskClock() {
 }
 
 void Import::Add(Row row, bool again) {
-  const bool expires = std::ranges::any_of(
-      row.values, [](const RowValue& value) { return value.expires_at_ms.value_or(0) != 0; });
+  const bool expires = row.status.ok() && std::ranges::any_of(row.values, [](const RowValue& value) {
+                         return value.expires_at_ms.value_or(0) != 0;
+                       });
   const absl::Status judged = expires ? AskClock().status() : absl::OkStatus();
   if (expires && judged.ok()) expired_ += DropExpired(row, clock_->NowMs());
   const auto work = std::make_shared<Work>();

@@ -1,6 +1,7 @@
 // Remarks on a file, and reading it without writing.
 #include "client/cli/import/import_check.h"
 
+#include <absl/hash/hash.h>
 #include <absl/strings/str_cat.h>
 
 #include "client/cli/base/progress.h"
@@ -8,13 +9,13 @@
 #include "client/cli/data/failures.h"
 #include "client/cli/data/key_list.h"
 #include "client/cli/import/import.h"
+#include "proto/support/numbers/number_text.h"
 #include "ring/token.h"
 
 namespace gyre::cli {
 namespace {
 
 constexpr uint64_t kShownRows = 5;
-constexpr uint64_t kJudgedRows = 20;
 
 // By the limits that every cluster has.
 absl::Status CheckSizes(const Row& row) {
@@ -31,89 +32,64 @@ absl::Status CheckSizes(const Row& row) {
   return absl::OkStatus();
 }
 
-std::string ToText(const LineTally& tally) {
-  return absl::StrCat(tally.rows, ", first in line ", tally.first_line);
+uint64_t HashOf(const std::vector<RowValue>& values) {
+  uint64_t hash = 0;
+  for (const RowValue& value : values)
+    hash = absl::HashOf(hash, TokenOf(value.bytes).value, value.expires_at_ms);
+  return hash;
 }
 
 }  // namespace
 
-void ImportRemarks::SawKey(const Row& row) {
+void ImportRemarks::Check(Row& row) {
+  if (!row.status.ok()) return;
   if (row.key_has_spaces) with_spaces_.Add(row.line);
-  const uint64_t hash = TokenOf(row.key).value;
-  if (keys_.contains(hash)) return repeated_.Add(row.line);
-  keys_forgotten_ = keys_.size() == kKeysRemembered;
-  if (!keys_forgotten_) keys_.insert(hash);
-}
-
-void ImportRemarks::Saw(const Row& row) {
-  if (row.status.ok()) SawKey(row);
-  expiry_left_out_ = expiry_left_out_ || row.leaves_out_expiry;
-  if (!row.status.ok() || ++rows_ > kJudgedRows) return;
-  for (const RowValue& value : row.values) {
-    all_base64_ = all_base64_ && !value.bytes.empty() && FromBase64(value.bytes).has_value();
-    any_padded_ = any_padded_ || value.bytes.ends_with('=');
+  const uint64_t key = TokenOf(row.key).value;
+  const auto earlier = values_.find(key);
+  if (earlier == values_.end()) {
+    keys_forgotten_ = values_.size() == kKeysRemembered;
+    if (!keys_forgotten_) values_.emplace(key, HashOf(row.values));
+  } else if (last_wins_ || earlier->second == HashOf(row.values)) {
+    repeated_.Add(row.line);
+  } else {
+    row.status = absl::InvalidArgumentError(
+        "repeats the key of an earlier row, with another value; choose a unique key with --key-template, or "
+        "accept the last row with --duplicates last");
   }
 }
 
-void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm& form) const {
-  const Rows::Oddities odd = rows.oddities();
-  if (odd.title_lines > 0)
-    session.Note(absl::StrCat("lines above the header that were skipped as a title: ", odd.title_lines));
-  if (odd.headers > 0)
-    session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", odd.headers));
-  if (odd.maybe_rows > 0)
-    session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
-                              odd.maybe_rows, "; use --no-quotes to treat them as rows"));
-  if (odd.has_rival_separator)
-    session.Warn("the file was read as " + rows.what() +
-                 ", but another separator fits almost as well; give --separator to be sure");
-  if (odd.ordinary_quotes.rows > 0)
-    session.Warn(absl::StrCat("rows with a quote that is not properly closed, and was kept as a character: ",
-                              ToText(odd.ordinary_quotes),
-                              "; if the file does not quote its cells, use --no-quotes"));
-  if (odd.backslashes.rows > 0)
-    session.Warn(
-        absl::StrCat("rows with a backslash that looks like an escape, and was kept as a character: ",
-                     ToText(odd.backslashes), "; export the table as standard CSV, or as JSON"));
-  if (odd.wider_rows.rows > 0)
-    session.Warn(
-        absl::StrCat("rows that fill an unnamed last column, so that their values have more fields: ",
-                     ToText(odd.wider_rows), "; name all columns to give every value the same fields"));
-  if (odd.has_spare_columns && odd.wider_rows.rows == 0)
+void ImportRemarks::Tell(const Session& session, const Rows& rows) const {
+  const Rows::Skipped skipped = rows.skipped();
+  if (skipped.title_lines > 0)
+    session.Note(absl::StrCat("lines above the header that were skipped as a title: ", skipped.title_lines));
+  if (skipped.headers > 0)
+    session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", skipped.headers));
+  if (skipped.empty_columns)
     session.Note(
         "the first rows end with a separator, which was ignored; if a column follows it, name all columns "
         "with --columns");
-  if (odd.header_of_numbers)
-    session.Note("a line of numbers was treated as the header; use --no-header to treat it as a row");
   if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
   if (repeated_.rows > 0)
-    session.Note(absl::StrCat("rows that repeat a key, and replace the earlier row: ",
-                              keys_forgotten_ ? "at least " : "", ToText(repeated_)));
-  if (expiry_left_out_)
-    session.Note("expires_at sets no expiry in a table, or when you select fields with an option");
-  if (form.base64.empty() && all_base64_ && any_padded_) {
-    session.Note("the values look like base64, and are stored as they are; --base64 " +
-                 AsShellWord(form.value.empty() ? "value" : form.value) + " decodes them");
-  }
+    session.Note(absl::StrCat("rows that repeat a key, and replace the earlier row: ", repeated_.rows,
+                              ", first in line ", repeated_.first_line));
+  if (keys_forgotten_)
+    session.Note("only the first " + HumanCount(kKeysRemembered, "key") + " were checked for duplicates");
 }
 
 Json ImportRemarks::AsJson(const Rows& rows) const {
-  const Rows::Oddities odd = rows.oddities();
   Json json = Json::object();
-  if (const uint64_t lines = odd.title_lines + odd.headers + odd.maybe_rows; lines > 0)
+  if (const uint64_t lines = rows.skipped().title_lines + rows.skipped().headers; lines > 0)
     json["skipped_lines"] = lines;
-  if (odd.header_of_numbers) json["header_of_numbers"] = true;
   if (with_spaces_.rows > 0) json["keys_with_spaces"] = with_spaces_.rows;
   if (repeated_.rows > 0) json["repeated_keys"] = repeated_.rows;
-  if (expiry_left_out_) json["expiry_left_out"] = true;
+  if (keys_forgotten_) json["keys_checked"] = kKeysRemembered;
   return json;
 }
 
-void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const RowForm& form) {
+void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, ImportRemarks remarks) {
   constexpr size_t kUsualValueLimit = 1 << 20;
   session.Narrate(input.name() + " is read as " + rows.what() +
                   "; these are its first rows (nothing is written):");
-  ImportRemarks remarks;
   Failures failures(session);
   ProgressLine progress;
   uint64_t right = 0;
@@ -123,7 +99,7 @@ void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const 
   absl::StatusOr<bool> more = true;
   while ((more = rows.Next(row)).value_or(false)) {
     if (row.status.ok()) row.status = CheckSizes(row);
-    remarks.Saw(row);
+    remarks.Check(row);
     if (!row.status.ok()) {
       progress.Clear();
       failures.Add(kUsage, "INVALID_ARGUMENT", absl::StrCat("line ", row.line, " ", row.status.message()));
@@ -141,7 +117,7 @@ void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const 
       "valid rows: ", right, ", invalid: ", failures.count(),
       expired > 0 ? absl::StrCat("; expired values: ", expired) : "",
       large > 0 ? absl::StrCat("; values above the default of limits.value_bytes, 1 MiB: ", large) : ""));
-  remarks.Tell(session, rows, form);
+  remarks.Tell(session, rows);
 }
 
 }  // namespace gyre::cli

@@ -1,7 +1,7 @@
 // What people are told of a file beside its rows, and the dry run.
 #pragma once
 
-#include <absl/container/flat_hash_set.h>
+#include <absl/container/flat_hash_map.h>
 #include <cstdint>
 
 #include "client/cli/base/session.h"
@@ -9,32 +9,38 @@
 
 namespace gyre::cli {
 
-// Things that an import does which may not be what was meant.
+// Checks each row against the earlier ones, and sums up what the file has besides its rows.
 class ImportRemarks {
  public:
-  void Saw(const Row& row);
-  void Tell(const Session& session, const Rows& rows, const RowForm& form) const;
+  // `last_wins`: a row may replace an earlier one of its key.
+  explicit ImportRemarks(bool last_wins) : last_wins_(last_wins) {}
 
+  // Fails `row` if it would replace other values. A resumed import must also pass the rows that it skips.
+  void Check(Row& row);
+  void Tell(const Session& session, const Rows& rows) const;
   // The same for programs, as members of the result.
   Json AsJson(const Rows& rows) const;
 
  private:
-  static constexpr size_t kKeysRemembered = 900'000;  // they take 9 MiB
+  static constexpr size_t kKeysRemembered = 900'000;  // they take 17 MiB
 
-  void SawKey(const Row& row);
+  struct LineTally {
+    uint64_t rows = 0;
+    uint64_t first_line = 0;
 
-  absl::flat_hash_set<uint64_t> keys_;  // hashes of the first ones
+    void Add(uint64_t line) {
+      if (rows++ == 0) first_line = line;
+    }
+  };
+
+  const bool last_wins_;
+  absl::flat_hash_map<uint64_t, uint64_t> values_;  // hashes of the first keys, and of their values
   bool keys_forgotten_ = false;
   LineTally repeated_;
   LineTally with_spaces_;
-  uint64_t rows_ = 0;
-  // Of the first rows: whether values look like base64, as those of `consul kv export`.
-  bool all_base64_ = true;
-  bool any_padded_ = false;
-  bool expiry_left_out_ = false;
 };
 
 // Reads all rows, prints the first ones, and tells those that are wrong. It does not ask the cluster.
-void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const RowForm& form);
+void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, ImportRemarks remarks);
 
 }  // namespace gyre::cli

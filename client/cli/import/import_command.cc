@@ -30,6 +30,7 @@ struct ImportFlags {
   std::string ttl;
   std::string columns;
   std::string separator;
+  std::string duplicates;
   RowForm form;
   bool resume = false;
   bool dry_run = false;
@@ -49,7 +50,7 @@ void EndOnInterrupt() {
 class Importing {
  public:
   Importing(Session& session, const ImportFlags& flags, TextInput& input, Rows& rows)
-      : session_(session), flags_(flags), input_(input), rows_(rows) {}
+      : session_(session), flags_(flags), input_(input), rows_(rows), remarks_(flags.duplicates == "last") {}
 
   void Run() {
     absl::Status status = FindPlace();
@@ -63,7 +64,7 @@ class Importing {
     status = AddAll(import);
     import.Finish(status, remarks_.AsJson(rows_));
     if (!session_.json) import.ReportEarlyEnd(status);
-    remarks_.Tell(session_, rows_, flags_.form);
+    remarks_.Tell(session_, rows_);
     if (status.ok() && is_empty_) session_.Warn(input_.name() + " has no rows");
     if (before_.rejects_bytes > 0)
       session_.Warn("rows that failed before the interruption are not counted here; see " + flags_.rejects);
@@ -82,14 +83,11 @@ class Importing {
  private:
   absl::Status FindPlace() {
     const RowForm& form = flags_.form;
-    std::string how =
-        absl::StrJoin({absl::StrJoin(session_.endpoints, ","), session_.keyspace, flags_.encoding,
-                       flags_.form.key, flags_.form.value, absl::StrJoin(flags_.form.base64, ",")},
-                      " ");
-    // An import of JSON by 0.2 can go on. In tables that version counted rows differently.
-    if (!form.key_template.empty() || form.skip_lines > 0 || !flags_.ttl.empty() || !rows_.is_json())
-      absl::StrAppend(&how, " ", form.key_template, " ", rows_.what(), form.no_quotes, " ", form.skip_lines,
-                      " ", flags_.ttl);
+    const std::string how =
+        absl::StrCat(absl::StrJoin(session_.endpoints, ","), " ", session_.keyspace, " ", flags_.encoding,
+                     " ", form.key, " ", form.value, " ", absl::StrJoin(form.base64, ","), " ",
+                     form.key_template, " ", rows_.what(), form.quotes == false, " ", form.skip_lines, " ",
+                     flags_.ttl, " ", form.escapes == true, form.no_expiry, flags_.duplicates);
     place_ = ImportPlace::Of(flags_.path, how);
     if (!flags_.resume) return absl::OkStatus();
     if (!place_) return absl::InvalidArgumentError("--resume needs a file that can be read again");
@@ -175,10 +173,10 @@ class Importing {
       if (!more.ok()) return more.status();
       if (!*more) return absl::OkStatus();
       is_empty_ = false;
+      remarks_.Check(row);
       if (number < before_.done) continue;
       if (interrupted) return absl::CancelledError("interrupted");
       if (absl::Status kept = Save(import, number); !kept.ok()) return kept;
-      remarks_.Saw(row);
       import.Show(total > 0 ? input_.bytes_read() : number, total);
       import.Add(std::move(row), /*again=*/number < before_.begun);
       if (!import.hopeless()) continue;
@@ -238,7 +236,8 @@ void ImportFile(Session& session, ImportFlags& flags) {
   if (!input.ok()) return session.FailHere(input.status());
   const auto rows = Rows::Of(**input, flags.form);
   if (!rows.ok()) return session.FailHere(rows.status());
-  if (flags.dry_run) return CheckWholeFile(session, **input, **rows, flags.form);
+  if (flags.dry_run)
+    return CheckWholeFile(session, **input, **rows, ImportRemarks(flags.duplicates == "last"));
   Importing(session, flags, **input, **rows).Run();
 }
 
@@ -270,7 +269,26 @@ void AddImportCommand(CLI::App& app, Session& session) {
                    "The column separator: \",\", \";\", \"|\" or \"tab\" (default: detected)")
       ->type_name("SEPARATOR")
       ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
-  command->add_flag("--no-quotes", flags->form.no_quotes, "Treat quotes as ordinary characters");
+  const auto add_choice = [command](const std::string& name, std::optional<bool>& choice, const char* yes,
+                                    const char* no) {
+    command->add_flag_callback(
+        "--" + name, [&choice] { choice = true; }, yes);
+    command
+        ->add_flag_callback(
+            "--no-" + name, [&choice] { choice = false; }, no)
+        ->excludes("--" + name);
+  };
+  add_choice("quotes", flags->form.quotes, "Cells may be quoted, also in a file with tabs",
+             "Treat quotes as ordinary characters");
+  add_choice("escapes", flags->form.escapes,
+             "Decode backslash escapes, as in exports of PostgreSQL and MySQL",
+             "Treat backslashes as ordinary characters");
+  command
+      ->add_option("--duplicates", flags->duplicates,
+                   "If rows of one key differ: \"error\" (default), or keep the \"last\"")
+      ->type_name("RULE")
+      ->check(CLI::IsMember({"error", "last"}).description(""));
+  command->add_flag("--no-expiry", flags->form.no_expiry, "Treat \"expires_at\" as an ordinary field");
   command->add_option("--skip-lines", flags->form.skip_lines, "Skip this many lines at the start (default 0)")
       ->type_name("COUNT")
       ->transform(WholeNumber(0, INT64_MAX));

@@ -1,12 +1,12 @@
 // Rows out of JSON: a line each, or objects that end where they end.
 #include <absl/strings/match.h>
-#include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <utility>
 
 #include "client/cli/base/text.h"
 #include "client/cli/data/json_text.h"
+#include "client/cli/import/cells.h"
 #include "client/cli/import/rows.h"
 
 namespace gyre::cli {
@@ -38,26 +38,22 @@ absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember
                             "takes it as it is"));
 }
 
-absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members) {
+absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members,
+                                                   const RowForm& form) {
   const auto member = std::ranges::find(members, "expires_at", &JsonMember::name);
-  if (member == members.end() || member->value == "null") return std::nullopt;
-  uint64_t ms = 0;
-  const bool is_number = absl::SimpleAtoi(std::string(member->value), &ms);
-  if (is_number && (ms < 1'000'000'000 || ms >= 100'000'000'000)) return ms;
-  return Wrong(absl::StrCat("has an \"expires_at\" that ",
-                            is_number ? "looks like seconds" : "is not a whole number",
-                            "; it must be milliseconds since 1970. With --value-field value it is left out"));
+  if (member == members.end() || form.no_expiry) return std::nullopt;
+  return ExpiryOf({member->name, member->value, /*is_json=*/true});
 }
 
 // A line of `gyre export`. It may hold other things, which nobody asks for.
-absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
+absl::Status TakeExportedRow(const std::vector<JsonMember>& members, const RowForm& form, Row& row) {
   const auto key = TakeText(members, "key");
   if (!key.ok()) return key.status();
   if (!*key) return Wrong("has no \"key\": --key-field NAME says which field it is");
   if ((*key)->empty()) return Wrong("has an empty \"key\"");
   const auto value = TakeText(members, "value");
   if (!value.ok()) return value.status();
-  const auto expiry = TakeExpiry(members);
+  const auto expiry = TakeExpiry(members, form);
   if (!expiry.ok()) return expiry.status();
   std::vector<RowValue> found;
   if (*value) found.push_back({**value, *expiry});
@@ -69,7 +65,7 @@ absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
       const auto sibling = TakeBytes(of_sibling, "value");
       if (!sibling.ok()) return sibling.status();
       if (!*sibling) return Wrong("has \"values\" that are not objects with a \"value\"");
-      const auto own_expiry = TakeExpiry(of_sibling);
+      const auto own_expiry = TakeExpiry(of_sibling, form);
       if (!own_expiry.ok()) return own_expiry.status();
       found.push_back({**sibling, *own_expiry ? *own_expiry : *expiry});
     }
@@ -91,9 +87,13 @@ void ReadAgain(const std::vector<JsonMember>& members, const RowForm& given, Row
   const auto take = [&](const char* name) {
     return TakeBytes(members, name).value_or(std::nullopt).value_or("");
   };
-  const auto is_set = [&](const char* name) {
+  const auto is_set = [&](const std::string& name) {
     const auto member = std::ranges::find(members, name, &JsonMember::name);
     return member != members.end() && member->value == "true";
+  };
+  const auto choice = [&](const std::string& name, std::optional<bool> chosen) -> std::optional<bool> {
+    if (chosen || !(is_set(name) || is_set("no_" + name))) return chosen;
+    return is_set(name);
   };
   const std::string separator = take("separator");
   RowForm form = {.key = take("key_field"),
@@ -103,8 +103,9 @@ void ReadAgain(const std::vector<JsonMember>& members, const RowForm& given, Row
                   .separator = separator.size() == 1 && kSeparators.find(separator) != kSeparators.npos
                                    ? separator.front()
                                    : '\0',
-                  .no_quotes = is_set("no_quotes"),
-                  .value_is_implied = is_set("value_implied")};
+                  .quotes = choice("quotes", given.quotes),
+                  .escapes = choice("escapes", given.escapes),
+                  .no_expiry = given.no_expiry || is_set("no_expiry")};
   if (!given.key.empty() || !given.key_template.empty()) {
     form.key = given.key;
     form.key_template = given.key_template;
@@ -122,13 +123,16 @@ void ReadAgain(const std::vector<JsonMember>& members, const RowForm& given, Row
 
 absl::Status TakeObject(std::string_view text, const RowForm& form, Row& row) {
   if (!text.starts_with('{')) return Wrong("is not a JSON object");
-  if (absl::Status status = CheckJson(text); !status.ok()) return status;
+  if (absl::Status status = CheckJson(text); !status.ok()) {
+    if (ObjectsIn(text) < 2) return status;
+    return Wrong("has several objects; put each on its own line, as jq -c . does");
+  }
   const std::vector<JsonMember> members = MembersOf(text);
-  if (form.IsExport()) return TakeExportedRow(members, row);
+  if (form.IsExport()) return TakeExportedRow(members, form, row);
   std::vector<Field> fields;
   fields.reserve(members.size());
   for (const JsonMember& member : members) fields.push_back({member.name, member.value, /*is_json=*/true});
-  return TakeFields(fields, form, row);
+  return TakeFields(fields, form, form.Key(), row);
 }
 
 bool IsRejected(std::string_view text, const RowForm& form) {
@@ -145,7 +149,7 @@ void Read(std::string_view text, const RowForm& form, Row& row) {
     const std::vector<JsonMember> members = MembersOf(text);
     ReadAgain(members, form, row);
     for (RowValue& value : row.values) {
-      if (!value.expires_at_ms) value.expires_at_ms = TakeExpiry(members).value_or(std::nullopt);
+      if (!value.expires_at_ms) value.expires_at_ms = TakeExpiry(members, form).value_or(std::nullopt);
     }
     return;
   }
@@ -177,7 +181,6 @@ class LineRows final : public Rows {
   }
 
   std::string what() const override { return "JSON lines"; }
-  bool is_json() const override { return true; }
 
  private:
   // A line may fail because its object continues in the next ones. Those must not become rows, or a nested
@@ -237,7 +240,7 @@ class Objects final : public Rows {
         return false;
       }
       if (c == ' ' || c == '\t' || c == '\r' || c == '\n') continue;
-      if (c == kByteOrderMark[0] && !in_array_ && Take() == kByteOrderMark[1] && Take() == kByteOrderMark[2])
+      if (c == kMarkBytes[0] && !in_array_ && Take() == kMarkBytes[1] && Take() == kMarkBytes[2])
         continue;  // Another file begins.
       const bool wants_comma = in_array_ && after_element_;
       if (c == '{' && !wants_comma) return Object(row);
@@ -256,7 +259,6 @@ class Objects final : public Rows {
   }
 
   std::string what() const override { return "JSON objects"; }
-  bool is_json() const override { return true; }
 
  private:
   absl::StatusOr<bool> Object(Row& row) {
@@ -294,7 +296,7 @@ class Objects final : public Rows {
   }
 
   static constexpr int kEnd = -1;
-  static constexpr int kByteOrderMark[] = {0xef, 0xbb, 0xbf};
+  static constexpr int kMarkBytes[] = {0xef, 0xbb, 0xbf};
 
   TextInput& input_;
   const RowForm form_;
@@ -307,6 +309,14 @@ class Objects final : public Rows {
 };
 
 }  // namespace
+
+int ObjectsIn(std::string_view line) {
+  line = Trimmed(line);
+  JsonEnd end;
+  const auto last = std::ranges::find_if(line, [&](char c) { return end.Take(c); });
+  if (last == line.end() || line.front() != '{') return 0;
+  return Trimmed({last + 1, line.end()}).starts_with('{') ? 2 : 1;
+}
 
 std::unique_ptr<Rows> JsonRows(TextInput& input, RowForm form, JsonLayout layout, uint64_t line) {
   if (layout == JsonLayout::kLines) return std::make_unique<LineRows>(input, std::move(form), line);

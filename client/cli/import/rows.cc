@@ -1,6 +1,8 @@
 // Which fields of a row are its key and its value.
 #include "client/cli/import/rows.h"
 
+#include <absl/strings/match.h>
+#include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -38,10 +40,34 @@ std::string JsonOf(const Field& field) {
   return field.is_json ? Compact(field.value) : nlohmann::json(field.value).dump();
 }
 
-bool HasExpiry(std::span<const Field> fields, const Field* value) {
-  return std::ranges::any_of(fields, [&](const Field& field) {
-    return field.name == "expires_at" && &field != value && field.value != "null";
+absl::Status TakeExpiry(std::span<const Field> fields, const RowForm& form, const KeyTemplate& key,
+                        Row& row) {
+  const auto field = std::ranges::find_if(fields, [](const Field& each) {
+    return absl::EqualsIgnoreCase({each.name.data(), each.name.size()}, "expires_at");
   });
+  if (form.no_expiry || field == fields.end() || key.Has(field->name) || field->name == form.value)
+    return absl::OkStatus();
+  const absl::StatusOr<std::optional<uint64_t>> expiry = ExpiryOf(*field);
+  if (expiry.ok()) row.values.front().expires_at_ms = *expiry;
+  return expiry.status();
+}
+
+absl::StatusOr<std::string> ValueOfFields(std::span<const Field> fields, const KeyTemplate& key,
+                                          const RowForm& form) {
+  if (!form.TakesAll()) {
+    const auto value = Find(fields, form.ValueName());
+    if (!value.ok()) return value.status();
+    if (*value == nullptr) return WrongRow("has no \"" + form.ValueName() + "\"");
+    return BytesOf(**value, form);
+  }
+  std::string rest;
+  for (const Field& field : fields) {
+    if (key.Has(field.name)) continue;
+    absl::StrAppend(&rest, rest.empty() ? "{" : ",", nlohmann::json(field.name).dump(), ":", JsonOf(field));
+  }
+  if (rest.empty())
+    return WrongRow("has nothing beside its key; --value-field NAME takes one of its fields as the value");
+  return std::move(rest) + "}";
 }
 
 // For messages: what there is to choose from.
@@ -93,31 +119,30 @@ absl::Status RowForm::Check() const {
   return absl::OkStatus();
 }
 
-absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row) {
-  const KeyTemplate key = form.Key();
+absl::StatusOr<std::optional<uint64_t>> ExpiryOf(const Field& field) {
+  constexpr uint64_t kEarliestMs = 100'000'000'000;  // in 1973; as seconds it would be in the year 5138
+  const std::string text =
+      field.is_json ? StringOf(field.value).value_or(Compact(field.value)) : std::string(field.value);
+  if (text.empty() || (field.is_json && text == "null")) return std::nullopt;
+  uint64_t ms = 0;
+  const bool is_number = absl::SimpleAtoi(text, &ms);
+  if (is_number && (ms == 0 || ms >= kEarliestMs)) return ms;
+  return WrongRow(
+      absl::StrCat("has an \"expires_at\" that ", is_number ? "looks like seconds" : "is not a whole number",
+                   "; it must be milliseconds since 1970. With --no-expiry it is an ordinary field"));
+}
+
+absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, const KeyTemplate& key,
+                        Row& row) {
   absl::StatusOr<std::string> name = KeyOfFields(fields, key, form, row.key_has_spaces);
   if (!name.ok()) return name.status();
+  absl::StatusOr<std::string> value = ValueOfFields(fields, key, form);
+  if (!value.ok()) return value.status();
   row.key = *std::move(name);
-  if (!form.TakesAll()) {
-    const auto value = Find(fields, form.ValueName());
-    if (!value.ok()) return value.status();
-    if (*value == nullptr) return WrongRow("has no \"" + form.ValueName() + "\"");
-    absl::StatusOr<std::string> bytes = BytesOf(**value, form);
-    if (!bytes.ok()) return bytes.status();
-    row.values = {{*std::move(bytes)}};
-    row.leaves_out_expiry = HasExpiry(fields, *value);
-    return absl::OkStatus();
-  }
-  std::string rest;
-  for (const Field& field : fields) {
-    if (key.Has(field.name)) continue;
-    absl::StrAppend(&rest, rest.empty() ? "{" : ",", nlohmann::json(field.name).dump(), ":", JsonOf(field));
-  }
-  if (rest.empty())
-    return WrongRow("has nothing beside its key; --value-field NAME takes one of its fields as the value");
-  row.values = {{rest + "}"}};
-  row.leaves_out_expiry = HasExpiry(fields, nullptr);
-  return absl::OkStatus();
+  row.values.push_back({*std::move(value)});
+  absl::Status status = TakeExpiry(fields, form, key, row);
+  if (!status.ok()) row.values.clear();
+  return status;
 }
 
 }  // namespace gyre::cli

@@ -6,6 +6,7 @@
 #include <absl/status/statusor.h>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,10 +34,11 @@ struct RowForm {
   // Either says that the file is a table without a header. Without names, the columns go by their numbers.
   bool no_header = false;
   std::vector<std::string> columns = {};
-  char separator = '\0';   // of a table; zero: found by trying
-  bool no_quotes = false;  // no cell of it is quoted
-  // Nobody chose `value`: it is the second of two columns. A row that fills a third column stores both.
-  bool value_is_implied = false;
+  char separator = '\0';  // of a table; zero: found by trying
+  // What the file itself cannot always tell about its cells. Unset: a doubtful row ends the import.
+  std::optional<bool> quotes = {};
+  std::optional<bool> escapes = {};
+  bool no_expiry = false;  // "expires_at" is an ordinary field
 
   // Nothing is named: an object is a line of `gyre export`.
   bool IsExport() const { return key.empty() && key_template.empty() && value.empty() && base64.empty(); }
@@ -56,22 +58,11 @@ struct Row {
   std::string text = {};  // as it is written; blanks and line ends may be missing
   std::string key = {};
   std::vector<RowValue> values = {};  // several: siblings
-  bool leaves_out_expiry = false;     // it has a field "expires_at" that was not read
   bool key_has_spaces = false;        // at an end of one of its fields
   absl::Status status = {};           // not OK: this row is wrong, and has neither key nor values
   // How `text` was read, of a wrong row.
   RowForm form = {};
   std::string header = {};  // the line that names the columns; empty: it is JSON
-};
-
-// Counts the rows that have some property, for a warning.
-struct LineTally {
-  uint64_t rows = 0;
-  uint64_t first_line = 0;
-
-  void Add(uint64_t line) {
-    if (rows++ == 0) first_line = line;
-  }
 };
 
 class Rows {
@@ -82,23 +73,16 @@ class Rows {
   virtual absl::StatusOr<bool> Next(Row& row) = 0;
   // What the file was taken for, in a few words.
   virtual std::string what() const = 0;
-  virtual bool is_json() const { return false; }
-  // What was noticed so far that may have been read wrongly. People are told.
-  struct Oddities {
+  // What was skipped so far, because it is no data.
+  struct Skipped {
     uint64_t title_lines = 0;
-    uint64_t headers = 0;     // that came again
-    uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
-    bool header_of_numbers = false;
-    bool has_rival_separator = false;
-    bool has_spare_columns = false;  // at the end of a table without a header
-    LineTally wider_rows = {};       // They fill a spare column, so their values have more fields.
-    LineTally ordinary_quotes = {};  // in TSV, at the start of a cell
-    LineTally backslashes = {};      // that look like escapes
+    uint64_t headers = 0;        // that came again
+    bool empty_columns = false;  // at the end of a table without a header
   };
-  virtual Oddities oddities() const { return {}; }
+  virtual Skipped skipped() const { return {}; }
 
-  // Finds out what `input` holds. It is JSON if a line of JSON comes before the header of a table, or if
-  // there is such a line and no header. INVALID_ARGUMENT when a column is missing, and says which there are.
+  // `input` holds JSON if it begins as JSON, and otherwise a table. INVALID_ARGUMENT when a column is
+  // missing, and says which there are.
   // REQUIRES: `input` is at its beginning, and outlives the result.
   static absl::StatusOr<std::unique_ptr<Rows>> Of(TextInput& input, const RowForm& form);
 };
@@ -109,8 +93,13 @@ struct Field {
   std::string_view value;
   bool is_json = false;
 };
-// Gives `row` its key and its value.
-absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row);
+// Gives `row` its key and its value. `key` is form.Key().
+absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, const KeyTemplate& key, Row& row);
+// The time in a field "expires_at", which may be empty or null.
+absl::StatusOr<std::optional<uint64_t>> ExpiryOf(const Field& field);
+
+// 1 if `line` begins with a whole JSON object, 2 if another object follows that, and otherwise 0.
+int ObjectsIn(std::string_view line);
 
 // The readers that Of chooses from. `line` is the number of the input's next line.
 enum class JsonLayout : uint8_t { kLines, kObjects };

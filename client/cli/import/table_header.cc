@@ -6,7 +6,6 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -56,7 +55,9 @@ absl::Status NoSuchColumn(const TableStart& start, const std::string& name) {
       if (is_wider && !start.IsWithinRow(ahead.offset)) widest = AsHeader(ahead.record.cells);
     }
   }
-  return WrongColumns("has no column \"" + name + "\"", std::move(widest));
+  return WrongColumns(absl::StrCat("has no column \"", name, "\" in its first ", kRecordsAhead,
+                                   " rows (if its header or its JSON begins later, add --skip-lines)"),
+                      std::move(widest));
 }
 
 Cells Numbered(Cells names) {
@@ -86,24 +87,13 @@ Cells ColumnNames(const Cells& cells, const RowForm& form, Spelling spelling) {
   return names;
 }
 
-// Sets the names of the columns: `names` first, and then spare ones up to `width`.
-void NameColumns(TableHeader& header, Cells names, size_t width) {
-  const size_t named = names.size();
-  header.names = names;
-  names.resize(std::max(width, named));
-  names = Numbered(std::move(names));
-  header.spare_names.assign(names.begin() + static_cast<std::ptrdiff_t>(named), names.end());
-}
-
 // The row above `header` that shows it to be a row of data: one that is as wide, with no blank line between.
-// So many such rows are `borne` as a title.
-const RecordAhead* RowOfTheSameTable(const std::vector<RecordAhead>& rows, size_t header, size_t borne) {
+const RecordAhead* RowOfTheSameTable(const std::vector<RecordAhead>& rows, size_t header) {
   const RecordAhead* topmost = nullptr;
-  size_t wide = 0;
   for (size_t i = header; i-- > 0;) {
     const size_t width = FilledWidth(rows[i].record.cells);
     if (rows[i].record.valid() && width == 0) break;
-    if (width >= FilledWidth(rows[header].record.cells) && ++wide > borne) topmost = &rows[i];
+    if (width >= FilledWidth(rows[header].record.cells)) topmost = &rows[i];
   }
   return topmost;
 }
@@ -111,12 +101,12 @@ const RecordAhead* RowOfTheSameTable(const std::vector<RecordAhead>& rows, size_
 TableHeader HeaderAt(const TableStart& start, const Reading& reading, size_t at, const Cells& names) {
   const RecordAhead& row = reading.records[at];
   TableHeader header = {.style = reading.style,
+                        .names = names,
                         .written = AsHeader(row.record.cells),
                         .text = std::string(start.TextOf(row)),
                         .offset = row.offset,
                         .end = row.end(),
                         .line = row.line + row.record.lines};
-  NameColumns(header, names, row.record.cells.size());
   for (const RecordAhead& title : std::span(reading.records).first(at)) {
     if (!title.record.valid() || FilledWidth(title.record.cells) > 0)
       header.title_lines += title.record.lines;
@@ -147,13 +137,8 @@ absl::StatusOr<TableHeader> WrittenHeader(const TableStart& start, const RowForm
     found = &reading;
   }
   if (found == nullptr) return NoSuchColumn(start, name);
-  // A row of data may hold one name by chance, but hardly two.
-  const Cells written = AsHeader(found->records[at].record.cells);
-  const Cells names = ColumnNames(written, form, spelling);
-  const Cells& cells = spelling == Spelling::kExact ? written : names;
-  const bool has_two = key.parts.size() > 1 ? HasColumn(cells, key.parts[1].field)
-                                            : !form.TakesAll() && HasColumn(cells, form.ValueName());
-  const RecordAhead* const above = RowOfTheSameTable(found->records, at, has_two ? 1 : 0);
+  const Cells names = ColumnNames(AsHeader(found->records[at].record.cells), form, spelling);
+  const RecordAhead* const above = RowOfTheSameTable(found->records, at);
   if (above == nullptr) return HeaderAt(start, *found, at, names);
   const uint64_t line = found->records[at].line;
   return WrongColumns(absl::StrCat("has no column \"", name, "\" in line ", above->line, ". Line ", line,
@@ -170,20 +155,11 @@ bool HeadsARow(const TableStart& start, const TableHeader& header, const TableHe
   return FilledWidth(next) == header.names.size();
 }
 
-// How well a reading explains a table without a header.
-struct Fit {
-  size_t columns = 0;
-  size_t width = 0;  // including spare columns
-  size_t fits = 0;
-  size_t misfits = 0;
-  bool has_bare_quote = false;
-};
-
-// How many columns a table without names has. Columns at the end are spare if all `rows` leave them empty and
-// `form` does not ask for them.
+// How many columns a table without names has. Columns at the end are left out if all `rows` leave them empty
+// and `form` does not ask for them.
 size_t ColumnsInUse(const std::vector<RecordAhead>& rows, size_t width, const RowForm& form) {
   // Other columns do not change a value that the user has named.
-  if (!form.value.empty() && form.value != "*" && !form.value_is_implied) return width;
+  if (!form.value.empty() && form.value != "*") return width;
   size_t filled = 2;
   for (const RecordAhead& row : rows) filled = std::max(filled, FilledWidth(row.record.cells));
   const KeyTemplate key = form.Key();
@@ -191,24 +167,22 @@ size_t ColumnsInUse(const std::vector<RecordAhead>& rows, size_t width, const Ro
   return width;
 }
 
-// Returns nothing if no row has at least two cells, and as many as there are columns.
-std::optional<Fit> FitOf(const Reading& reading, const RowForm& form) {
-  const auto first =
-      std::ranges::find_if(reading.records, [](const RecordAhead& row) { return row.record.valid(); });
-  if (first == reading.records.end()) return std::nullopt;
-  Fit fit = {.columns = form.columns.size(), .width = form.columns.size()};
-  if (form.columns.empty()) {
-    fit.width = first->record.cells.size();
-    fit.columns = ColumnsInUse(reading.records, fit.width, form);
-  }
-  for (const RecordAhead& row : reading.records) {
-    const size_t filled = FilledWidth(row.record.cells);
-    const bool fits = filled <= fit.columns && fit.columns <= row.record.cells.size();
-    if (fits) ++fit.fits;
-    if (!fits && (filled > 0 || !row.record.valid())) ++fit.misfits;
-    fit.has_bare_quote = fit.has_bare_quote || row.record.has_bare_quote;
-  }
-  return fit.fits > 0 && fit.columns > 1 ? std::optional(fit) : std::nullopt;
+bool IsSplit(const RecordAhead& row) { return row.record.cells.size() > 1; }
+
+// A separator is possible if it splits at least half of the rows, and some into the columns that `form`
+// names. Their widths may differ, because a table with short rows must fail, and not be split elsewhere.
+bool IsPossible(const Reading& reading, const RowForm& form) {
+  const auto is_row = [](const RecordAhead& row) {
+    return !row.record.valid() || FilledWidth(row.record.cells) > 0;
+  };
+  const auto fits = [named = form.columns.size()](const RecordAhead& row) {
+    const Cells& cells = row.record.cells;
+    return IsSplit(row) && (named == 0 || (FilledWidth(cells) <= named && named <= cells.size()));
+  };
+  const auto& rows = reading.records;
+  return std::ranges::any_of(rows, fits) &&
+         (form.separator != '\0' ||
+          2 * std::ranges::count_if(rows, IsSplit) >= std::ranges::count_if(rows, is_row));
 }
 
 // REQUIRES: `reading` has no bare quote, so that its quotes come in pairs.
@@ -223,34 +197,31 @@ bool OccursUnquoted(const TableStart& start, const Reading& reading, char wanted
   return false;
 }
 
-// The reading that fits best. A tie is refused, because a wrong choice would store wrong keys.
-absl::StatusOr<std::pair<CellStyle, Fit>> BestReading(const TableStart& start, const RowForm& form) {
-  std::vector<std::pair<CellStyle, Fit>> best;
+// Two possible separators are refused, because a wrong choice would store wrong keys.
+absl::StatusOr<const Reading*> OnlyReading(const TableStart& start, const RowForm& form) {
+  std::vector<const Reading*> possible;
   for (const Reading& reading : start.readings()) {
-    const std::optional<Fit> fit = FitOf(reading, form);
-    if (!fit || (!best.empty() && fit->misfits > best.front().second.misfits)) continue;
-    if (!best.empty() && fit->misfits < best.front().second.misfits) best.clear();
-    best.emplace_back(reading.style, *fit);
+    if (IsPossible(reading, form)) possible.push_back(&reading);
   }
   // A flawless reading explains away a separator that occurs only inside its quoted cells. TSV allows a quote
-  // anywhere, so a tab remains a rival.
-  const auto flawless = std::ranges::find_if(
-      best, [](const auto& each) { return each.second.misfits == 0 && !each.second.has_bare_quote; });
-  if (flawless != best.end()) {
-    const Reading& reading = *std::ranges::find(start.readings(), flawless->first.separator,
-                                                [](const Reading& each) { return each.style.separator; });
-    std::erase_if(best, [&](const auto& each) {
-      const char separator = each.first.separator;
-      return each.second.has_bare_quote && separator != '\t' && !OccursUnquoted(start, reading, separator);
+  // anywhere, so a tab remains possible.
+  const auto flawless = std::ranges::find_if(possible, [](const Reading* reading) {
+    return std::ranges::all_of(reading->records, [](const RecordAhead& row) {
+      return row.record.valid() && !row.record.has_bare_quote;
+    });
+  });
+  if (flawless != possible.end()) {
+    std::erase_if(possible, [&start, reading = *flawless](const Reading* each) {
+      return each->style.separator != '\t' && !OccursUnquoted(start, *reading, each->style.separator);
     });
   }
-  if (best.size() > 1)
+  if (possible.size() == 1) return possible.front();
+  if (!possible.empty())
     return absl::InvalidArgumentError(
         "can be read with more than one separator; --separator says which it is");
-  if (best.size() == 1) return best.front();
   if (absl::Status status = CheckLimits(start); !status.ok()) return status;
   return absl::InvalidArgumentError(
-      form.columns.empty() ? "has no separator in its first line: a comma, a semicolon, a tab or |"
+      form.columns.empty() ? "has no separator in most of its first lines: a comma, a semicolon, a tab or |"
                            : absl::StrCat("has no row of ", form.columns.size(),
                                           " cells, as --columns names them, in its first lines"));
 }
@@ -261,25 +232,23 @@ absl::StatusOr<TableHeader> GivenHeader(const TableStart& start, RowForm& form) 
       kSeparators.find(first_line[4]) != kSeparators.npos)
     return absl::InvalidArgumentError(
         "begins with Excel's sep= line, which is not a row; add --skip-lines 1");
-  const absl::StatusOr<std::pair<CellStyle, Fit>> best = BestReading(start, form);
-  if (!best.ok()) return best.status();
-  const auto& [style, fit] = *best;
+  const absl::StatusOr<const Reading*> reading = OnlyReading(start, form);
+  if (!reading.ok()) return reading.status();
+  const auto& [style, rows] = **reading;
   TableHeader header = {
-      .style = style, .written = form.columns, .line = start.readings().front().records.front().line};
-  NameColumns(header, Numbered(form.columns.empty() ? Cells(fit.columns) : form.columns), fit.width);
+      .style = style, .names = Numbered(form.columns), .written = form.columns, .line = rows.front().line};
+  if (form.columns.empty()) {
+    const size_t width = std::ranges::find_if(rows, IsSplit)->record.cells.size();
+    header.names = Numbered(Cells(ColumnsInUse(rows, width, form)));
+    header.has_empty_columns = header.names.size() < width;
+  }
   for (const std::string& name : form.columns.empty() ? header.names : form.columns) {
     if (!header.text.empty()) header.text += style.separator;
     header.text += '"' + absl::StrReplaceAll(name, {{"\"", "\"\""}}) + '"';
   }
-  header.has_rival = std::ranges::any_of(start.readings(), [&](const Reading& reading) {
-    const std::optional<Fit> other = FitOf(reading, form);
-    return reading.style.separator != header.style.separator && other && other->misfits == 1;
-  });
-  header.text.append(header.spare_names.size(), style.separator);
   if (form.columns.empty() && form.key.empty() && form.key_template.empty()) {
     form.key = "1";
-    form.value_is_implied = form.value.empty() && header.names.size() == 2;
-    if (form.value_is_implied) form.value = "2";
+    if (form.value.empty() && header.names.size() == 2) form.value = "2";
   }
   return header;
 }
@@ -300,7 +269,8 @@ absl::Status CheckColumns(const TableHeader& header, const RowForm& form) {
     return WrongColumns("has no column \"" + form.ValueName() + "\"", names);
   // To leave columns out unasked would lose them. A first one without a name only numbers the rows.
   const size_t numbering = !header.written.empty() && header.written.front().empty() ? 1 : 0;
-  if (form.value.empty() && names.size() > 2 + numbering)
+  const size_t expiry = !form.no_expiry && seen.contains("expires_at") ? 1 : 0;
+  if (form.value.empty() && names.size() > 2 + numbering + expiry)
     return WrongColumns("has more columns than key and value", names);
   return absl::OkStatus();
 }
@@ -313,16 +283,12 @@ Cells AsHeader(Cells cells) {
   return cells;
 }
 
-absl::Status CheckHeaderIsNoRow(TableHeader& header, const RowForm& form) {
+absl::Status CheckHeaderIsNoRow(const TableHeader& header, const RowForm& form) {
   const std::string name = form.Key().parts.front().field;
   const Cells numbers = Numbered(Cells(header.written.size()));
   if (!form.HasHeader() || !HasColumn(numbers, name) || !HasColumn(header.written, name))
     return absl::OkStatus();
-  // pandas numbers columns that have no names.
-  header.of_numbers = std::ranges::all_of(header.written, [&](const std::string& cell) {
-    return cell.empty() || cell == "0" || HasColumn(numbers, cell);
-  });
-  if (header.of_numbers) return absl::OkStatus();
+  if (header.written.front().empty()) return absl::OkStatus();  // pandas writes ",0,1"
   const uint64_t line = header.line - 1;
   return absl::InvalidArgumentError(absl::StrCat(
       "has \"", name, "\" in line ", line, ", which looks like a row and not like a header. If column ", name,
@@ -340,7 +306,7 @@ absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form) {
       header = std::move(loose);
   }
   if (!header.ok()) return header;
-  header->style.quotes = !form.no_quotes;
+  header->style.quotes = StyleOf(form, header->style.separator).quotes;
   if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;
   return header;
 }

@@ -18,18 +18,15 @@ inline constexpr char kNotUtf8[] =
 
 struct TableHeader {
   CellStyle style;
-  Cells names = {};    // A column without a name goes by its number, from 1.
-  Cells written = {};  // as the header has them; empty if the columns are only numbered
-  // The unnamed columns after `names`. They count only in a row that fills them.
-  Cells spare_names = {};
+  Cells names = {};       // A column without a name goes by its number, from 1.
+  Cells written = {};     // as the header has them; empty if the columns are only numbered
   std::string text = {};  // a header that says all this
 
-  size_t offset = 0;        // of the header in the input
-  size_t end = 0;           // offset of the first row
-  uint64_t line = 0;        // number of the first row's line
-  size_t title_lines = 0;   // lines above the header that are not blank
-  bool has_rival = false;   // Another separator fits all rows but one, which may be damaged.
-  bool of_numbers = false;  // so it may be a row
+  size_t offset = 0;               // of the header in the input
+  size_t end = 0;                  // offset of the first row
+  uint64_t line = 0;               // number of the first row's line
+  size_t title_lines = 0;          // lines above the header that are not blank
+  bool has_empty_columns = false;  // at the end of a table without a header; they are left out
 };
 
 // Chooses among the readings of `start`. If `form` has no header and names no key, it is completed.
@@ -37,8 +34,8 @@ struct TableHeader {
 // is needed.
 absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form);
 
-// With --key-field 1, the row with the id 1 passes for a header. Fails as FindHeader, or sets `of_numbers`.
-absl::Status CheckHeaderIsNoRow(TableHeader& header, const RowForm& form);
+// With --key-field 1, the row with the id 1 passes for a header. Fails as FindHeader.
+absl::Status CheckHeaderIsNoRow(const TableHeader& header, const RowForm& form);
 
 // Trimmed, and without the empty ones at the end, which spreadsheets write.
 Cells AsHeader(Cells cells);

@@ -1,4 +1,6 @@
 // Rows out of a table, below its header.
+#include <absl/container/flat_hash_set.h>
+#include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
@@ -13,22 +15,15 @@
 namespace gyre::cli {
 namespace {
 
-// Some databases write \" for a quote, \N for a null, and a backslash before a separator or a line break.
-// JSON has escaped quotes too, but only between plain ones.
-bool LooksEscaped(std::string_view cell) {
-  if (cell == "\\N" || cell.ends_with('\\')) return true;
-  size_t quote = cell.find('"');
-  if (quote == cell.npos) return false;
-  while (quote != cell.npos && quote > 0 && cell[quote - 1] == '\\') quote = cell.find('"', quote + 1);
-  return quote == cell.npos;
-}
-
-// Adds the likely cause to the error of a row that could not be split into its cells.
-absl::Status WithBackslashHint(const Row& row, char separator) {
-  if (!absl::StrContains(row.text, "\\\"") && !absl::StrContains(row.text, std::string{'\\', separator}))
-    return row.status;
-  return absl::InvalidArgumentError(
-      absl::StrCat(row.status.message(), " (a backslash does not escape a quote or a separator)"));
+// Whether each line of `text` is a row of TSV with so many `columns`, if no cell is quoted.
+bool ArePlainRows(std::string_view text, CellStyle style, size_t columns) {
+  while (!text.empty()) {
+    const Record line = ParseRecord(text, style.WithoutQuotes());
+    const size_t filled = FilledWidth(line.cells);
+    if (!line.valid() || filled > columns || (filled > 0 && line.cells.size() < columns)) return false;
+    text.remove_prefix(line.bytes);
+  }
+  return true;
 }
 
 class CellRows final : public Rows {
@@ -36,31 +31,35 @@ class CellRows final : public Rows {
   // `may_repeat_header`: the input may be several files that were joined.
   CellRows(TextInput& input, RowForm form, TableHeader header, bool may_repeat_header)
       : form_(std::move(form)),
+        key_(form_.Key()),
         header_(std::move(header)),
-        may_repeat_header_(may_repeat_header),
-        reader_(input, header_.style, header_.names.size(), header_.line),
-        oddities_{.title_lines = header_.title_lines,
-                  .header_of_numbers = header_.of_numbers,
-                  .has_rival_separator = header_.has_rival,
-                  .has_spare_columns = !form_.HasHeader() && !header_.spare_names.empty()} {}
+        reader_(input, header_.style, header_.line),
+        skipped_{.title_lines = header_.title_lines, .empty_columns = header_.has_empty_columns} {
+    for (const std::string& name : header_.written) {
+      if (may_repeat_header && !name.empty()) names_.insert(absl::AsciiStrToLower(name));
+      longest_name_ = std::max(longest_name_, name.size());
+    }
+  }
 
   absl::StatusOr<bool> Next(Row& row) override {
-    for (Cells cells;;) {
-      const absl::StatusOr<RecordReader::Found> found = reader_.Next(row, cells);
+    for (Record record;;) {
+      const absl::StatusOr<RecordReader::Found> found = reader_.Next(row, record);
       if (!found.ok()) return found.status();
       if (*found == RecordReader::Found::kEnd) return false;
+      if (const char* doubt = DoubtAbout(row, record))
+        return row.status = absl::InvalidArgumentError(absl::StrCat("line ", row.line, " ", doubt));
       if (*found == RecordReader::Found::kLost) return Lost(row);
-      if (row.status.ok() && FilledWidth(cells) == 0) continue;
-      if (!row.status.ok() || !IsHeader(cells)) {
-        Take(cells, row);
-        return true;
+      if (row.status.ok() && FilledWidth(record.cells) == 0) continue;
+      if (row.status.ok() && IsHeader(record.cells)) {
+        const auto is_same = [](const std::string& a, const std::string& b) {
+          return absl::EqualsIgnoreCase(a, b);
+        };
+        if (!std::ranges::equal(AsHeader(record.cells), header_.written, is_same)) return SecondHeader(row);
+        ++skipped_.headers;
+        continue;
       }
-      if (AsHeader(cells) != header_.written) {
-        return absl::InvalidArgumentError(
-            absl::StrCat("line ", row.line,
-                         " is a header with the columns in another order; import each table by itself"));
-      }
-      ++oddities_.headers;
+      Take(record, row);
+      return true;
     }
   }
 
@@ -70,61 +69,84 @@ class CellRows final : public Rows {
     return absl::StrCat("a table with ", name, " between its columns ", absl::StrJoin(header_.names, ", "));
   }
 
-  Oddities oddities() const override {
-    Oddities all = oddities_;
-    all.maybe_rows = reader_.maybe_rows();
-    all.ordinary_quotes = reader_.ordinary_quotes();
-    return all;
-  }
+  Skipped skipped() const override { return skipped_; }
 
  private:
-  bool IsHeader(const Cells& cells) const {
-    const Cells& written = header_.written;
-    return may_repeat_header_ && std::ranges::find(written, Trimmed(cells.front())) != written.end() &&
-           std::ranges::is_permutation(AsHeader(cells), written);
+  bool is_tsv() const { return header_.style.separator == '\t'; }
+
+  // Why it is unknown what the row means, and where the next one begins; or nullptr.
+  const char* DoubtAbout(const Row& row, const Record& record) const {
+    if (!form_.escapes && LooksEscaped(row.text, record, header_.style.separator)) {
+      return "has a backslash that may be an escape. Import the file again: with --escapes if it is an "
+             "export of "
+             "PostgreSQL or MySQL, or with --no-escapes to keep backslashes";
+    }
+    if (is_tsv() && record.lines > 1 && !form_.quotes && header_.style.quotes && record.valid() &&
+        ArePlainRows(row.text, header_.style, header_.names.size())) {
+      return "begins a quoted cell whose lines could also be rows. Import the file again: with --quotes if "
+             "it quotes "
+             "its cells, or else with --no-quotes";
+    }
+    return nullptr;
   }
 
-  void Take(const Cells& cells, Row& row) {
-    if (row.status.ok()) row.status = CheckWidth(cells);
-    if (!row.status.ok()) row.status = WithBackslashHint(row, header_.style.separator);
-    if (row.status.ok()) row.status = TakeCells(cells, row);
+  // A row of data may hold one column's name by chance, but hardly two. With --columns, it must hold all.
+  bool IsHeader(const Cells& cells) const {
+    absl::flat_hash_set<std::string> found;
+    for (const std::string& cell : cells) {
+      if (names_.empty() || cell.size() > longest_name_ + 2) continue;  // It may have a space at each end.
+      std::string name(Trimmed(cell));
+      absl::AsciiStrToLower(&name);
+      if (names_.contains(name)) found.insert(std::move(name));
+    }
+    return !found.empty() &&
+           found.size() >= (form_.HasHeader() ? std::min<size_t>(2, names_.size()) : names_.size());
+  }
+
+  absl::Status SecondHeader(const Row& row) const {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "line ", row.line,
+        " is a header with other columns, or in another order; import each table by itself",
+        form_.HasHeader() ? ". If it is a row, skip the first header with --skip-lines, and give --columns"
+                          : ""));
+  }
+
+  void Take(const Record& record, Row& row) {
+    if (row.status.ok()) row.status = TakeCells(record, row);
     if (row.status.ok()) return;
+    if (is_tsv() && record.has_bad_quote()) {
+      row.status = absl::InvalidArgumentError(
+          absl::StrCat(row.status.message(), "; if the file does not quote its cells, use --no-quotes"));
+    }
     row.form = form_;
     row.header = header_.text;
   }
 
-  absl::Status CheckWidth(const Cells& cells) const {
-    // With only a key and a value by default, a further cell would be left out unasked.
-    const size_t spare = form_.value.empty() && !form_.TakesAll() ? 0 : header_.spare_names.size();
+  absl::Status TakeCells(const Record& record, Row& row) {
+    const Cells& cells = record.cells;
     const size_t columns = header_.names.size();
-    const size_t width = cells.size() < columns ? cells.size() : std::max(FilledWidth(cells), columns);
-    if (width >= columns && width <= columns + spare) return absl::OkStatus();
-    return absl::InvalidArgumentError(
-        absl::StrCat("has ", width, " cells, and the ", form_.HasHeader() ? "header " : "table ", columns));
-  }
-
-  absl::Status TakeCells(const Cells& cells, Row& row) {
+    if (cells.size() < columns || FilledWidth(cells) > columns) {
+      const bool fills_empty_column = cells.size() > columns && header_.has_empty_columns;
+      return absl::InvalidArgumentError(
+          absl::StrCat("has ", cells.size() < columns ? cells.size() : FilledWidth(cells), " cells, and the ",
+                       form_.HasHeader() ? "header " : "table ", columns,
+                       fills_empty_column ? "; name all columns with --columns" : ""));
+    }
     if (!IsUtf8(row.text)) return absl::InvalidArgumentError(kNotUtf8);
-    if (row.text.find('\\') != std::string::npos && std::ranges::any_of(cells, LooksEscaped))
-      oddities_.backslashes.Add(row.line);
-    const size_t columns = header_.names.size();
-    std::vector<Field> fields(std::max(FilledWidth(cells), columns));
-    for (size_t i = 0; i < fields.size(); ++i)
-      fields[i] = {i < columns ? header_.names[i] : header_.spare_names[i - columns], cells[i]};
-    if (fields.size() == columns) return TakeFields(fields, form_, row);
-    RowForm wider = form_;
-    if (wider.value_is_implied) wider.value = "*";
-    if (wider.TakesAll()) oddities_.wider_rows.Add(row.line);
-    return TakeFields(fields, wider, row);
+    fields_.resize(columns);
+    for (size_t i = 0; i < columns; ++i) fields_[i] = {header_.names[i], cells[i]};
+    for (const size_t i : record.nulls) {
+      if (i < columns && cells[i] == "N") fields_[i] = {header_.names[i], "null", /*is_json=*/true};
+    }
+    return TakeFields(fields_, form_, key_, row);
   }
 
   // The options that continue this import at `line`; empty if no options would read the rest the same way.
   std::string OptionsToContinue(uint64_t line) const {
     const auto has_comma = [](const std::string& name) { return absl::StrContains(name, ','); };
     const bool is_numbered = header_.written.empty();
-    if (form_.skip_lines > 0 || header_.style.padded || header_.style.cr_ends ||
-        !header_.spare_names.empty() || std::ranges::any_of(header_.names, has_comma) ||
-        (is_numbered && header_.names.size() > 2))
+    if (form_.skip_lines > 0 || header_.style.padded || header_.style.cr_ends || header_.has_empty_columns ||
+        std::ranges::any_of(header_.names, has_comma) || (is_numbered && header_.names.size() > 2))
       return "";
     const char separator = header_.style.separator;
     std::string options = absl::StrCat("--skip-lines ", line - 1);
@@ -138,21 +160,22 @@ class CellRows final : public Rows {
 
   absl::Status Lost(const Row& row) const {
     const std::string options = OptionsToContinue(row.line);
-    return absl::InvalidArgumentError(
-        absl::StrCat("line ", row.line, " ", WithBackslashHint(row, header_.style.separator).message(),
-                     ". The lines after it could be rows or the rest of that cell, so they were not read. ",
-                     header_.style.separator == '\t'
-                         ? "If the file does not quote its cells, use --no-quotes. Otherwise, correct"
-                         : "Correct",
-                     " the row, and import the file again",
-                     options.empty() ? "" : "; to continue from that row, add ", options));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "line ", row.line, " ", row.status.message(),
+        ". The lines after it could be rows or the rest of that cell, so they were not read. ",
+        is_tsv() ? "If the file does not quote its cells, use --no-quotes. Otherwise, correct" : "Correct",
+        " the row, and import the file again", options.empty() ? "" : "; to continue from that row, add ",
+        options));
   }
 
   const RowForm form_;
+  const KeyTemplate key_;
   const TableHeader header_;
-  const bool may_repeat_header_;
   RecordReader reader_;
-  Oddities oddities_;
+  Skipped skipped_;
+  absl::flat_hash_set<std::string> names_;  // of the header, in lower case; empty if it cannot come again
+  size_t longest_name_ = 0;
+  std::vector<Field> fields_;  // of the current row
 };
 
 }  // namespace

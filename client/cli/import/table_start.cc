@@ -46,15 +46,22 @@ absl::StatusOr<Reading> ReadAhead(TextInput& input, uint64_t line, CellStyle sty
 
 }  // namespace
 
+CellStyle StyleOf(const RowForm& form, char separator) {
+  const bool escapes = form.escapes.value_or(false);
+  // The tab-separated exports that use escapes quote nothing.
+  return {.separator = separator,
+          .quotes = form.quotes.value_or(!escapes || separator != '\t'),
+          .escapes = escapes};
+}
+
 absl::StatusOr<TableStart> TableStart::Peek(TextInput& input, uint64_t line, const RowForm& form) {
   TableStart start;
   size_t end = 0;
   for (const char separator : kSeparators) {
     if (form.separator != '\0' && separator != form.separator) continue;
-    // A header may be quoted and padded, whatever its rows are.
-    const bool has_header = form.HasHeader();
-    absl::StatusOr<Reading> reading = ReadAhead(
-        input, line, {.separator = separator, .padded = has_header, .quotes = has_header || !form.no_quotes});
+    CellStyle style = StyleOf(form, separator);
+    if (form.HasHeader()) style.padded = style.quotes = true;  // A header may be so, whatever its rows are.
+    absl::StatusOr<Reading> reading = ReadAhead(input, line, style);
     if (!reading.ok()) return reading.status();
     if (!reading->records.empty()) end = std::max(end, reading->records.back().end());
     start.readings_.push_back(*std::move(reading));

@@ -25,6 +25,8 @@ struct RecordAhead {
   size_t end() const { return offset + record.bytes; }
 };
 
+CellStyle StyleOf(const RowForm& form, char separator);
+
 // One way to parse the file.
 struct Reading {
   CellStyle style;

@@ -9,14 +9,13 @@
 #include <unistd.h>
 
 #include "client/cli/base/input.h"
-#include "proto/support/input/file_kind.h"
 #include "proto/support/numbers/number_text.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre::cli {
 namespace {
 
 constexpr size_t kScriptBlockBytes = 1 << 16;
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 }  // namespace
 
@@ -55,8 +54,8 @@ absl::StatusOr<std::string> ShellScript::Next() {
   std::string line = unread_.substr(0, end);
   unread_.erase(0, end == std::string::npos ? end : end + 1);
   if (line_ == 1) {
-    if (const std::string why = WhyNoUtf8(line); !why.empty())
-      return absl::InvalidArgumentError("the script " + why);
+    if (line.find('\0') != line.npos || !MarkedEncoding(line).empty())
+      return absl::InvalidArgumentError("the script is not UTF-8 text; save it as UTF-8");
     if (line.starts_with(kByteOrderMark)) line.erase(0, kByteOrderMark.size());
   }
   while (line.ends_with('\r')) line.pop_back();

@@ -16,6 +16,7 @@
 #include "client/dynamodb/api/write_action.h"
 #include "client/dynamodb/item/phrases.h"
 #include "client/dynamodb/protocol/transaction.h"
+#include "proto/support/text/utf8.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
@@ -309,8 +310,7 @@ void CheckTransactionBytes(size_t bytes) {
 TransactionRequest ReadRequestToken(Fields& request, const std::vector<JsonPart>& parts) {
   const std::optional<std::string_view> token = request.Text("ClientRequestToken");
   if (!token) return {};
-  if (token->empty() ||
-      std::ranges::count_if(*token, [](char c) { return (c & 0xC0) != 0x80; }) > kTokenCharactersMax)
+  if (token->empty() || std::cmp_greater(CountCharacters(*token), kTokenCharactersMax))
     throw Invalid("ClientRequestToken must have 1 to ", kTokenCharactersMax, " characters");
   size_t bytes = 0;
   for (const JsonPart& part : parts) bytes += part.size();

@@ -19,6 +19,7 @@
 #include "client/dynamodb/expression/reserved_words.h"
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/phrases.h"
+#include "proto/support/text/utf8.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -52,9 +53,7 @@ std::string_view FirstToken(std::string_view text) {
   } else if (text.starts_with("<>") || text.starts_with("<=") || text.starts_with(">=")) {
     end = 2;
   }
-  while ((text[0] & 0x80) != 0 && end < text.size() && (text[end] & 0xC0) == 0x80)
-    ++end;  // a message may quote it, so it is a whole character
-  return text.substr(0, end);
+  return text.substr(0, std::max(end, Utf8SequenceBytes(text)));  // A message may quote it.
 }
 
 class Parser {

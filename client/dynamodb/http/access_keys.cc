@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "client/dynamodb/item/error.h"
+#include "proto/support/text/encoding.h"
 
 namespace gyre::dynamodb {
 
 absl::StatusOr<AccessKeys> ParseAccessKeys(std::string_view text) {
-  if (text.find('\0') != std::string_view::npos)
-    return absl::InvalidArgumentError("it is not plain text, perhaps UTF-16; save it as UTF-8");
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  const absl::StatusOr<std::string> decoded = DecodeText(text);
+  if (!decoded.ok()) return absl::InvalidArgumentError("it " + std::string(decoded.status().message()));
+  text = *decoded;
   const bool has_line_feeds = text.find('\n') != std::string_view::npos;
   const auto is_plain = [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-' || c == '.';

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/support/text/utf8.h"
+
 namespace gyre::dynamodb {
 namespace {
 
@@ -35,10 +37,6 @@ constexpr std::pair<std::string_view, std::string_view> kAdviceOnTokens[] = {
     {" ` ", "put a name in double quotes, and give a binary value as a parameter"},
     {" - # ", "put a name with that character in double quotes"}};
 
-bool BeginsCharacter(char byte) { return (byte & 0xC0) != 0x80; }
-size_t CharactersIn(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(text, BeginsCharacter));
-}
 bool IsDecimalDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsPartOfWord(char c) {
   return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '$';
@@ -52,7 +50,7 @@ Error InvalidStatement(std::string_view position, std::string_view why) {
 
 Tokens::Tokens(std::string_view text) : text_(text) {
   if (text.size() > kCharacterBytesMax * kStatementCharactersMax ||
-      CharactersIn(text) > kStatementCharactersMax)
+      CountCharacters(text) > kStatementCharactersMax)
     throw Invalid("the statement has over ", kStatementCharactersMax,
                   " characters; give long values as parameters");
   Advance();
@@ -97,7 +95,7 @@ std::string Tokens::PositionOf(size_t at) const {
   const std::string_view before = text_.substr(0, at);
   const size_t newline = before.rfind('\n');
   return Join("line ", 1 + std::ranges::count(before, '\n'), ", column ",
-              1 + CharactersIn(before.substr(newline == before.npos ? 0 : newline + 1)));
+              1 + CountCharacters(before.substr(newline == before.npos ? 0 : newline + 1)));
 }
 
 Error Tokens::Unexpected(std::string_view wanted) const {
@@ -162,7 +160,8 @@ void Tokens::Advance() {
   } else {
     kind_ = Kind::kSymbol;
     end_ += std::ranges::count(kLongSymbols, text_.substr(begin_, 2)) == 0 ? 1U : 2U;
-    while (!BeginsCharacter(ByteAt(end_))) ++end_;  // an error quotes it, and must stay UTF-8
+    end_ = std::max(
+        end_, begin_ + Utf8SequenceBytes(text_.substr(begin_)));  // an error quotes it, and must stay UTF-8
   }
 }
 

@@ -11,7 +11,7 @@
 #include "client/backup/store/side_by_side.h"
 #include "client/dynamodb/item/value_json.h"
 #include "client/dynamodb/transfer/report.h"
-#include "proto/support/input/utf8.h"
+#include "proto/support/text/utf8.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {

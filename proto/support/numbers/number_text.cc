@@ -1,11 +1,9 @@
 // Chooses the unit of a number, and rounds it.
 #include "proto/support/numbers/number_text.h"
 
-#include <absl/strings/str_cat.h>
 #include <absl/strings/str_format.h>
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <utility>
 
 namespace gyre {
@@ -28,13 +26,6 @@ std::string HumanBytes(uint64_t bytes) {
   return absl::StrFormat("%.*f %s", unit > 0 && value < 9.95 ? 1 : 0, value, kUnits[unit]);
 }
 
-std::string RoundedBytes(double bytes) {
-  constexpr const char* kUnits[] = {" B", " KiB", " MiB", " GiB", " TiB"};
-  size_t unit = 0;
-  for (; bytes >= 1024 && unit + 1 < std::size(kUnits); ++unit) bytes /= 1024;
-  return absl::StrCat(bytes < 100 ? std::round(bytes * 10) / 10 : std::round(bytes), kUnits[unit]);
-}
-
 std::string ExactBytes(uint64_t bytes) {
   constexpr uint64_t kMebibyte = 1 << 20;
   if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
@@ -55,21 +46,9 @@ std::string HumanDuration(uint64_t milliseconds) {
   return std::to_string(milliseconds) + "ms";
 }
 
-std::string RoundedDuration(int64_t ms) {
-  constexpr std::pair<int64_t, const char*> kUnits[] = {
-      {86'400'000, " days"}, {3'600'000, " hours"}, {60'000, " min"}};
-  for (const auto& [length, unit] : kUnits) {
-    if (ms >= 2 * length) return absl::StrCat((ms + length / 2) / length, unit);
-  }
-  return absl::StrCat((std::max<int64_t>(ms, 0) + 500) / 1000, " s");
-}
-
-std::string Percent(double fraction) { return absl::StrFormat("%.1f%%", 100 * fraction); }
-
-std::string RoundedPercent(double fraction) {
-  if (fraction > 0 && fraction < 0.001) return "under 0.1%";
-  if (fraction < 1 - 1e-9) fraction = std::min(fraction, 0.999);
-  return absl::StrCat(std::round(fraction * 1000) / 10, "%");
+std::string Percent(double fraction) {
+  if (fraction > 0 && fraction < 1 - 1e-9) fraction = std::clamp(fraction, 0.001, 0.999);
+  return absl::StrFormat("%.1f%%", 100 * fraction);
 }
 
 }  // namespace gyre

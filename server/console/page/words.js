@@ -15,13 +15,17 @@ export const latency = known((seconds) => (seconds < 1 ? `${rough(seconds * 1000
 
 export const bytes = known((value) => {
   const power = Math.min(Math.max(Math.floor(Math.log2(value) / 10), 0), 5);
-  return `${rough(value / 1024 ** power)}\u00a0${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+  const scaled = value / 1024 ** power;
+  return `${scaled.toFixed(power > 0 && scaled < 9.95 ? 1 : 0)}\u00a0${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
 });
 
 export const duration = known((ms) => {
-  const units = [[86_400_000, "days"], [3_600_000, "hours"], [60_000, "min"]];
-  const [length, unit] = units.find(([length]) => ms >= 2 * length) ?? [1000, "s"];
-  return `${whole(Math.max(ms, 0) / length)}\u00a0${unit}`;
+  const units = [[86_400_000, "d"], [3_600_000, "h"], [60_000, "m"], [1000, "s"]];
+  const first = units.findIndex(([length]) => ms >= length);
+  if (first < 0) return `${Math.max(Math.floor(ms), 0)}ms`;
+  const [[length, unit], [smaller, smallerUnit] = []] = units.slice(first);
+  const rest = Math.floor((ms % length) / smaller);
+  return `${Math.floor(ms / length)}${unit}${rest > 0 ? rest + smallerUnit : ""}`;
 });
 
 export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);

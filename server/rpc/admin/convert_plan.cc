@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "proto/support/input/utf8.h"
+#include "proto/support/text/utf8.h"
 
 namespace gyre {
 namespace {

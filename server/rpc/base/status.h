@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "proto/kv.grpc.pb.h"
+#include "proto/support/text/utf8.h"
 #include "storage/format/failure_reason.h"
 
 namespace gyre {
@@ -18,9 +19,7 @@ namespace gyre {
 inline std::string BoundedMessage(std::string_view message) {
   constexpr size_t kBytesMax = 1024;
   if (message.size() <= kBytesMax) return std::string(message);
-  size_t end = kBytesMax;
-  while (end > 0 && (static_cast<unsigned char>(message[end]) & 0xC0) == 0x80) --end;
-  return std::string(message.substr(0, end)) + "...";
+  return std::string(Utf8Prefix(message, kBytesMax)) + "...";
 }
 
 inline grpc::Status ToGrpc(const absl::Status& status) {

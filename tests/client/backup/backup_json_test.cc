@@ -25,10 +25,11 @@ TEST(Json, WhatIsWrongIsToldWithItsPlace) {
       {"[1e999]", "line 1, column 7: this is not JSON: number overflow parsing '1e999'"},
       {"[1] 2", "line 1, column 5: this is not JSON: unexpected number literal"},
       {"{\"a\":1,\"b\":2,\"a\":3}", "line 1, column 19: the object that ends here has \"a\" twice"},
-      {"\xff\xfe{", "this is UTF-16: save it as UTF-8"},
+      {"\xff\xfe{", "this is not valid UTF-16; save it as UTF-8"},
   };
   for (const auto& [text, why] : texts) EXPECT_EQ(Read(text), why);
-  EXPECT_EQ(Read(std::string_view("\0{\0}", 4)), "this is UTF-16: save it as UTF-8");
+  EXPECT_EQ(Read(std::string_view("\0{\0}", 4)),
+            "this is not text, because it has zero bytes; unpack it, or save it as UTF-8");
 }
 
 TEST(Json, IsBounded) {

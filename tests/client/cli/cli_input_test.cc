@@ -73,7 +73,7 @@ TEST(Script, WhatIsNoTextIsToldWithItsCause) {
   for (const std::string& text : {"\xff\xfe"
                                   "a\0\n\0"s,
                                   "\xfe\xff\0a\0\n"s, "a\0\n\0"s, "\0a\0\n"s}) {
-    EXPECT_THAT(LinesOf(text), ElementsAre("the script is UTF-16: save it as UTF-8"));
+    EXPECT_THAT(LinesOf(text), ElementsAre("the script is not UTF-8 text; save it as UTF-8"));
   }
   EXPECT_THAT(LinesOf("a\n" + std::string(ShellScript::kLineBytesMax + 1, 'x')),
               ElementsAre("a", "the line has more than 32 MiB, which is the limit"));

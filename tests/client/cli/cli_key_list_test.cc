@@ -33,7 +33,8 @@ TEST(KeyList, AnyKeysComeBack) {
                                            "\x1f\x8b",   "\xef\xbb\xbf",
                                            "\xff\xfe",   "\xfe\xff",
                                            "PK\x03\x04", "gyre-base64:",
-                                           "YQ==",       "\xff"};
+                                           "YQ==",       "\xff",
+                                           "\""};
   std::mt19937 random(1);
   for (int round = 0; round < 3000; ++round) {
     std::vector<std::string> keys(1 + random() % 3);
@@ -68,7 +69,7 @@ TEST(KeyList, ADamagedFileGivesNoKey) {
 
 TEST(KeyList, OrdinaryKeysStandAsTheyAre) {
   for (const char* key : {"user:1", " a b ", "[x]", "{tag}1", R"(["user",1])", "[1]", R"({"a"}x)",
-                          "K\xc3\xb6ln", "\xff\x1b[0m", "base64:YQ=="})
+                          "K\xc3\xb6ln", "\x1b[0m", "base64:YQ=="})
     EXPECT_EQ(LineOfKey(key), key);
 }
 

@@ -78,7 +78,7 @@ TEST(PlanFile, RefusesWhatIsNone) {
   for (size_t size = 0; size < text.size(); ++size)
     EXPECT_THAT(Why(text.substr(0, size)), HasSubstr("not JSON"));
   EXPECT_THAT(Why("{\n  \"format\": 1,\n"), testing::StartsWith("line 2, column 15: this is not JSON"));
-  EXPECT_THAT(Why("\xff\xfe{"), HasSubstr("this is UTF-16"));
+  EXPECT_THAT(Why("\xff\xfe{"), HasSubstr("this is not valid UTF-16"));
   EXPECT_THAT(Why(std::string(100'000, '[')), HasSubstr("nested deeper than 16 levels"));
   EXPECT_THAT(Why("[]"), HasSubstr("not a plan"));
   EXPECT_THAT(Why("1"), HasSubstr("not a plan"));

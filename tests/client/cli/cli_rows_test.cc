@@ -108,11 +108,14 @@ TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
   EXPECT_THAT(Read(",id,name\n0,p1,Ann\n", {.key = "id"}), ElementsAre(R"(p1={"1":"0","name":"Ann"})"));
   EXPECT_THAT(Read("\"\",\"key\",\"value\"\n0,a,x\n1,b,y z\n"), kClean);
   EXPECT_THAT(Read("key,value\ntv,24\" screen\n"), ElementsAre("tv=24\" screen"));
-  EXPECT_THAT(Read("key\tvalue\na\t\"Hello\" she said\nb\t\"open\nc\t24\n"),
-              ElementsAre("a=\"Hello\" she said", "b=\"open", "c=24"));
+  const char* const unquoted = "key\tvalue\na\t\"Hello\" she said\nb\t\"open\nc\t24\n";
+  EXPECT_THAT(Read(unquoted), ElementsAre(HasSubstr("use --no-quotes"), HasSubstr("use --no-quotes")));
+  EXPECT_THAT(Read(unquoted, {.quotes = false}), ElementsAre("a=\"Hello\" she said", "b=\"open", "c=24"));
   const char* const either = "key\tvalue\na\t\"one\nx\ty\"\n";
-  EXPECT_THAT(Read(either), ElementsAre("a=one\nx\ty"));
-  EXPECT_THAT(Read(either, {.no_quotes = true}), ElementsAre("a=\"one", "x=y\""));
+  EXPECT_THAT(Read(either),
+              ElementsAre(HasSubstr("line 2 begins a quoted cell whose lines could also be rows")));
+  EXPECT_THAT(Read(either, {.quotes = true}), ElementsAre("a=one\nx\ty"));
+  EXPECT_THAT(Read(either, {.quotes = false}), ElementsAre("a=\"one", "x=y\""));
   EXPECT_THAT(Read(std::string("{\"key\":\"a\",\"value\":\"1\n") + kLines),
               ElementsAre(HasSubstr("1: is not JSON"), "a=x", "b=y z"));
   EXPECT_THAT(Read(Gzip("key,value\na,x\n") + std::string(600'000, '\0') + Gzip("b,y z\n") + '\0'), kClean);
@@ -127,9 +130,19 @@ TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
       ElementsAre(HasSubstr(
           "no column \"id\" in line 1. Line 3 holds that word; if it is the header, say --skip-lines 2")));
   EXPECT_THAT(Read(languages, {.key = "id", .skip_lines = 2}), ElementsAre(R"(it={"Indonesian":"Italian"})"));
-  EXPECT_THAT(Read("Report, 2026\nkey,value\na,x\nkey,value\r\n\xef\xbb\xbf\"key\",value\nb,y z\n"), kClean);
+  EXPECT_THAT(Read("Report, 2026\n\nkey,value\na,x\nkey,value\r\n\xef\xbb\xbf\"key\",value\nb,y z\n"),
+              kClean);
   EXPECT_THAT(Read("key,value\na,x\nvalue,key\ny,b\n"),
-              ElementsAre("a=x", HasSubstr("line 3 is a header with the columns in another order")));
+              ElementsAre("a=x", HasSubstr("line 3 is a header with other columns, or in another order")));
+  EXPECT_THAT(Read("id,name,city\n1,a,b\nName,ID,town\nc,2,d\n", {.key = "id", .value = "name"}),
+              ElementsAre("1=a", HasSubstr("line 3 is a header")));
+  EXPECT_THAT(Read("id,name,city\nname,id,town\n",
+                   {.key = "id", .value = "name", .skip_lines = 1, .columns = {"id", "name", "city"}}),
+              ElementsAre("name=id"));
+  EXPECT_THAT(Read("a,1\nkey,value\nz,3\n"), ElementsAre(HasSubstr("say --skip-lines 1")));
+  EXPECT_THAT(Read("a;tea;2,5;box\nb;salt;0,9\nc;egg;0,3\n", {.no_header = true}),
+              ElementsAre(HasSubstr("--separator says which")));
+  EXPECT_THAT(Read("a;x\nb;y,z\nc;w\n", {.no_header = true}), ElementsAre("a=x", "b=y,z", "c=w"));
   EXPECT_THAT(Read("a;x\nb;y z\n", {.no_header = true}), kClean);
   EXPECT_THAT(Read("id\ttags\n7\tname,id,x\n", {.key = "id", .value = "tags"}), ElementsAre("7=name,id,x"));
   EXPECT_THAT(Read("a,1\nb,2\nkey,value\nz,3\n"), ElementsAre(HasSubstr("say --skip-lines 2")));
@@ -173,10 +186,10 @@ TEST_F(RowsTest, ASeparatorAtTheEndOfARowMakesNoColumn) {
   std::string sparse;
   for (int i = 0; i < 20; ++i) sparse += "a,x,\n";
   sparse += "b,y,z\n";
-  EXPECT_EQ(Read(sparse, {.no_header = true}).back(), R"(b={"2":"y","3":"z"})");
-  EXPECT_EQ(Read(sparse + "c,y,z,w\n", {.no_header = true}).back(), "22: has 4 cells, and the table 2");
+  EXPECT_EQ(Read(sparse, {.no_header = true}).back(),
+            "21: has 3 cells, and the table 2; name all columns with --columns");
   EXPECT_THAT(Read("id,name,\n1,a,\n2,b,c\n", {.key = "id"}),
-              ElementsAre(R"(1={"name":"a"})", R"(2={"name":"b","3":"c"})"));
+              ElementsAre(R"(1={"name":"a"})", "3: has 3 cells, and the header 2"));
   EXPECT_THAT(Read("key,value,\n2,b,c\n"), ElementsAre("2: has 3 cells, and the header 2"));
   EXPECT_EQ(Read(sparse, {.value = "2", .no_header = true}).back(), "b=y");
   EXPECT_EQ(Read(sparse, {.key = "1", .columns = {"1", "2", "3"}}).back(), R"(b={"2":"y","3":"z"})");
@@ -200,6 +213,46 @@ TEST_F(RowsTest, EachValueHasItsExpiry) {
       ElementsAre("k=1@1700000000000=2"));
   EXPECT_THAT(Read(R"({"key":"k","value":"1","expires_at":"soon"})"),
               ElementsAre(HasSubstr("is not a whole number")));
+}
+
+TEST_F(RowsTest, ExpiryTimesSurviveInTablesAndWithSelectedFields) {
+  const char* const table = "id,Expires_At\na,1700000000000\nb,\nc,1700000000\nd,2027-01-01\n";
+  EXPECT_THAT(Read(table, {.key = "id"}),
+              ElementsAre(R"(a={"Expires_At":"1700000000000"}@1700000000000)", R"(b={"Expires_At":""})",
+                          HasSubstr("looks like seconds"), HasSubstr("With --no-expiry")));
+  EXPECT_EQ(Read(table, {.key = "id", .no_expiry = true}).back(), R"(d={"Expires_At":"2027-01-01"})");
+  EXPECT_EQ(Read(table, {.key = "id", .value = "expires_at"}).back(), "d=2027-01-01");
+  EXPECT_THAT(Read("key,value,expires_at\na,x,1700000000000\n"), ElementsAre("a=x@1700000000000"));
+  EXPECT_THAT(Read(R"({"key":"a","value":{},"expires_at":1700000000000})", {.value = "value"}),
+              ElementsAre("a={}@1700000000000"));
+}
+
+TEST_F(RowsTest, AnOptionSaysWhatABackslashMeans) {
+  const auto asks = ElementsAre(HasSubstr("line 1 has a backslash that may be an escape"));
+  const RowForm decoded = {.no_header = true, .escapes = true};
+  const RowForm kept = {.no_header = true, .escapes = false};
+  const char* const copied = "a\t\"1\\n2\"\\t\\\\\\0\n";
+  EXPECT_THAT(Read(copied, {.no_header = true}), asks);
+  EXPECT_THAT(Read(copied, decoded), ElementsAre(std::string("a=\"1\n2\"\t\\\0", 10)));
+  EXPECT_THAT(Read("a\tC:\\temp\n", kept), ElementsAre("a=C:\\temp"));
+  const char* const continued = "a\t1\\\nb\\\t2\nc\n";
+  EXPECT_THAT(Read(continued, {.no_header = true}), asks);
+  EXPECT_THAT(Read(continued, decoded), ElementsAre("a=1\nb\t2", "3: has 1 cells, and the table 2"));
+  EXPECT_THAT(Read("a\t\\N\tN\n", decoded), ElementsAre(R"(a={"2":null,"3":"N"})"));
+  EXPECT_THAT(Read("a\t\\N\n", decoded), ElementsAre("1: has null as \"2\""));
+  for (const char* text : {"key,value\na,\"say \\\"hi\\\"\"\n", "key,value\na,say \\\"hi\\\"\n"}) {
+    EXPECT_THAT(Read(text), ElementsAre(HasSubstr("line 2 has a backslash"))) << text;
+    EXPECT_THAT(Read(text, {.escapes = true}), ElementsAre("a=say \"hi\"")) << text;
+  }
+  // No export writes these.
+  EXPECT_THAT(Read("key\tvalue\na\tC:\\Users\\new\n"), ElementsAre("a=C:\\Users\\new"));
+  EXPECT_THAT(Read("key,value\na,\"C:\\temp\\\"\nb,\\n\n"), ElementsAre("a=C:\\temp\\", "b=\\n"));
+}
+
+TEST_F(RowsTest, ObjectsMayShareALine) {
+  const std::string both = R"({"key":"a","value":"x"}{"key":"b","value":"y z"})";
+  EXPECT_THAT(Read(both), kClean);
+  EXPECT_EQ(Read(kLines + both).back(), "3: has several objects; put each on its own line, as jq -c . does");
 }
 
 TEST_F(RowsTest, AllButTheKeyIsTheValue) {
@@ -233,9 +286,9 @@ TEST_F(RowsTest, WhatExportWrites) {
 }
 
 TEST_F(RowsTest, AWrongRowCostsThatRow) {
-  EXPECT_THAT(Read("nonsense\n{\"key\":\"a\",\"value\":\"x\"}\n{\"key\":\"a\"\n{\"key\":\"a\"}\n{\"value\":"
+  EXPECT_THAT(Read("{\"key\":\"a\",\"value\":\"x\"}\nnonsense\n{\"key\":\"a\"\n{\"key\":\"a\"}\n{\"value\":"
                    "\"x\"}\n[1]\n"),
-              ElementsAre("1: is not a JSON object", "a=x", HasSubstr("3: is not JSON from byte"),
+              ElementsAre("a=x", "2: is not a JSON object", HasSubstr("3: is not JSON from byte"),
                           HasSubstr("4: has no \"value\""), HasSubstr("5: has no \"key\""),
                           "6: is not a JSON object"));
   EXPECT_THAT(
@@ -257,9 +310,8 @@ TEST_F(RowsTest, AWrongRowCostsThatRow) {
 }
 
 TEST_F(RowsTest, TheLinesOfADamagedCellAreNoRows) {
-  for (const std::string damaged :
-       {"\"open\nb,2\nc,\"x\"\nd,4\n", "\"cut off\nb,2\n", "\"say \"hi\" and\nb,2\n\"\n",
-        "\"say \\\"hi\\\"\nb,2\n\"\n", "\"1\nb,2\"x\nc,3\n"}) {
+  for (const std::string damaged : {"\"open\nb,2\nc,\"x\"\nd,4\n", "\"cut off\nb,2\n",
+                                    "\"say \"hi\" and\nb,2\n\"\n", "\"1\nb,2\"x\nc,3\n"}) {
     EXPECT_THAT(
         Read("key,value\nz,0\na," + damaged),
         ElementsAre("z=0", testing::AllOf(HasSubstr("line 3 has a quote"),
@@ -300,9 +352,6 @@ TEST_F(RowsTest, WhatIsInAQuotedCellDecidesNothing) {
   EXPECT_THAT(Read("a;\"1,2\n3,4\n5,6\"\n", {.no_header = true}), ElementsAre("a=1,2\n3,4\n5,6"));
   EXPECT_THAT(Read("a,\"1\r2\"\nb,3\n", {.no_header = true}), ElementsAre("a=1\r2", "b=3"));
   EXPECT_THAT(Read("key,value\ra,\"1\r2\r\n3\"\rb,4\r"), ElementsAre("a=1\r2\r\n3", "b=4"));
-  EXPECT_THAT(Read("{},key\n1,a\n", {.value = "{}", .separator = ','}), ElementsAre("a=1"));
-  EXPECT_THAT(Read("x\n{\"id\":1,\"of\":[1,\"id\",\"b\",2]}\n", {.key = "id"}),
-              ElementsAre("1: is not a JSON object", R"(1={"of":[1,"id","b",2]})"));
   EXPECT_THAT(Read(R"({"text":"t","error":"e","key":"a","value":"x"})"), ElementsAre("a=x"));
 }
 
@@ -340,12 +389,12 @@ TEST_F(RowsTest, WhatCannotBeReadIsNamed) {
   EXPECT_THAT(Read("key,value,city\n1,x,y\n"), ElementsAre(HasSubstr("has more columns than key and value")));
   EXPECT_THAT(Read("key,value,value\n"), ElementsAre(HasSubstr("two columns \"value\"")));
   EXPECT_THAT(Read("Staff\n\n[\n{}\n]\n"),
-              ElementsAre(HasSubstr("text above its JSON, which begins in line 3")));
+              ElementsAre(HasSubstr("if its header or its JSON begins later, add --skip-lines")));
   EXPECT_THAT(Read("hello\n"), ElementsAre(HasSubstr("neither JSON nor a table")));
   EXPECT_THAT(Read("key;gr\xf6\xdf"
                    "e\n1;2\n"),
               ElementsAre(HasSubstr("is not UTF-8")));
-  EXPECT_THAT(Read("PK\x03\x04"), ElementsAre(HasSubstr("a ZIP archive")));
+  EXPECT_THAT(Read({"PK\x03\x04\x14\0", 6}), ElementsAre(HasSubstr("save a spreadsheet as CSV")));
   EXPECT_THAT(Read(Utf16(kLines, false)), ElementsAre(HasSubstr("--encoding UTF-16LE")));
   EXPECT_THAT(Read(kLines, {}, "nonsense"), ElementsAre(HasSubstr("no encoding \"nonsense\"")));
   EXPECT_THAT(Read("[{\"key\":\"a\",\"value\":\"x\"},"),

@@ -27,6 +27,10 @@ TEST(Text, DurationsHaveAUnit) {
   EXPECT_EQ(ParseDuration("5s"), milliseconds(5000));
   EXPECT_EQ(ParseDuration("2m"), milliseconds(120000));
   EXPECT_EQ(ParseDuration("1h"), milliseconds(3600000));
+  EXPECT_EQ(ParseDuration("1h30m"), milliseconds(5400000));
+  EXPECT_EQ(ParseDuration("2w1ms"), milliseconds(1209600001));
+  EXPECT_EQ(ParseDuration("1m1h"), std::nullopt);
+  EXPECT_EQ(ParseDuration("1h30"), std::nullopt);
   EXPECT_EQ(ParseDuration("7d"), milliseconds(604800000));
   for (const char* wrong : {"", "5", "s", "-1s", "5 s", "9223372036854775807d"}) {
     EXPECT_EQ(ParseDuration(wrong), std::nullopt) << wrong;
@@ -46,7 +50,7 @@ TEST(Text, Base64) {
     EXPECT_EQ(ToBase64(bytes), text);
     EXPECT_EQ(FromBase64(text), bytes);
   }
-  for (const char* wrong : {"Zg=", "Zg", "Z===", "Z!==", "Zg==Zg=="})
+  for (const char* wrong : {"Zg=", "Z===", "Z!==", "Zg==Zg=="})
     EXPECT_EQ(FromBase64(wrong), std::nullopt) << wrong;
 }
 

@@ -97,7 +97,7 @@ class InABrowser(unittest.TestCase):
         cluster.create("dynamodb", "east=2")
         cluster.create("dynamodb-streams", "east=1")
         self.browser.open(self.enterContext(console(cluster.nodes[0].address)))
-        self.browser.sees("west healthy 1 of 1 0 s", "The DynamoDB keyspaces have different copies")
+        self.browser.sees("west healthy 1 of 1 0ms", "The DynamoDB keyspaces have different copies")
         self.follow(cluster, "gyre cluster plan --copies 'dynamodb*:east=2'")
         self.browser.go("keyspaces")
         self.browser.sees("carts east=2 west=1, quorum, quorum, strict local")
@@ -111,7 +111,7 @@ class InABrowser(unittest.TestCase):
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3).named())
         first, second, third = cluster.nodes
-        said = ["Degraded: 2 of 3 nodes are up.", "node-1 is down", "current W are safe", "100% of the keys have 2 of 3 copies", "s ago",
+        said = ["Degraded: 2 of 3 nodes are up.", "node-1 is down", "current W are safe", "100.0% of the keys have 2 of 3 copies", "s ago",
                 "deploy/local start 1", f"gyre cluster give-up {id_of(first)}"]
         self.watch(cluster)
         first.kill()
@@ -128,7 +128,7 @@ class InABrowser(unittest.TestCase):
         self.browser.sees("Copied")
         second.kill()
         self.names("2 nodes are down", "Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum",
-                   'writes to 100% of the keys in keyspace "default" may exist only on the down nodes')
+                   'writes to 100.0% of the keys in keyspace "default" may exist only on the down nodes')
         third.kill()
         self.names("No node answers.")
         cluster.start()
@@ -162,7 +162,7 @@ class InABrowser(unittest.TestCase):
         cluster.create_keyspace("fast", n=3, w=kv_pb2.Replicas(count=1))
         self.watch(cluster)
         cluster.nodes[2].kill()
-        self.names("is down", '100% of the keys in keyspace "fast" may exist only on')
+        self.names("is down", '100.0% of the keys in keyspace "fast" may exist only on')
 
     def test_the_asked_node_is_wiped_and_then_replaced(self):
         cluster = self.enterContext(Cluster(3))
@@ -220,7 +220,7 @@ class InABrowser(unittest.TestCase):
         self.assertNotIn("has not reported", self.follow(cluster, "gyre cluster plan"))
         self.follow(cluster, "gyre cluster apply", without="--wait")
         self.names("Recovering:", "Nodes are fetching", "gyre cluster moves pause")
-        self.inspect("movement", "movement", "about 5 min left")  # 15,000 rows, each of which counts as 1 KiB
+        self.inspect("movement", "movement", "about 4m")  # 15,000 rows, each of which counts as 1 KiB
         self.browser.go("overview")
         self.follow(cluster, "gyre cluster moves pause")
         self.names("A rebalance is paused", "gyre cluster moves resume")
@@ -235,8 +235,8 @@ class InABrowser(unittest.TestCase):
         self.assertEqual([node.http(path)[0] for path in ("/", "/api/cluster", "/api/keys")], [403, 404, 404])
         self.watch(cluster, *cluster.authority.flags(cluster.admin))
         cluster.authority.make("node", node.id, "127.0.0.1", "--days", "1")
-        self.names(f"({node.id[:8]}) has a certificate that expires in 24 hours", f"certs node {node.id} 127.0.0.1")
-        self.inspect("certificate", "nodes", "365 days")
+        self.names(f"({node.id[:8]}) has a certificate that expires in 23h59m", f"certs node {node.id} 127.0.0.1")
+        self.inspect("certificate", "nodes", "364d23h")
         self.browser.go("deletes")
         self.assertIn(node.id, self.follow(cluster, "gyre cluster status"))
         cluster.nodes[2].kill()

@@ -87,7 +87,7 @@ class Table:
         # Nothing in a file tells whether a cell such as "a" is quoted, so that option is always given.
         options = ["--no-quotes"] * any(not self.is_quoted() and cell.startswith('"') for row in self.rows for cell in row)
         if stated:
-            options += ["--separator", SEPARATORS[self.dialect["delimiter"]]]
+            options += ["--separator", SEPARATORS[self.dialect["delimiter"]], "--no-escapes"] + ["--quotes"] * self.is_quoted()
         if not self.has_header:
             options += ["--columns", ",".join(self.names)] if stated else ["--no-header"]
         return options
@@ -123,18 +123,68 @@ class Tables(ClusterTest):
                 self.assertEqual(stored, expected)
                 result, stored = self.import_table(table, "detected", text, stated=False)
                 if result.code != 0:
-                    self.assert_exit(2, result, "--separator says which")
-                    self.assertEqual(stored, {})
+                    self.assertEqual(result.code, 2)
+                    self.assertRegex(result.stderr, "--separator says which|--no-escapes|--no-quotes|with --columns")
                     refused += 1
                     continue
-                # An unnamed last column counts only in the rows that fill it, if the first rows leave it empty.
-                if "rows end with a separator" in result.stderr or "fill an unnamed last column" in result.stderr:
-                    stored = {key: {**dict.fromkeys(expected[key], ""), **value} for key, value in stored.items()}
-                    stored, expected = ({key: {name: cell.strip() for name, cell in value.items()} for key, value in each.items()}
-                                        for each in (stored, expected))
-                self.assertEqual(stored, expected)
+                self.assert_exact(table, result, stored, expected)
         print(f"without the format, {refused} of {TABLES} tables were refused")
         self.assertLess(refused, TABLES / 10)
+
+    def assert_exact(self, table, result, stored, expected):
+        # Without a header, blank last cells are the same bytes as rows that end with a separator.
+        if not table.has_header and "rows end with a separator" in result.stderr:
+            kept = next(iter(stored.values()))
+            expected = {key: {name: cell for name, cell in value.items() if name in kept or cell.strip()} for key, value in expected.items()}
+        self.assertEqual(stored, expected)
+
+    def test_joined_tables_are_exact_or_refused(self):
+        accepted = 0
+        for table in filter(lambda table: table.has_header, map(Table.of, range(TABLES))):
+            rng = random.Random(table.seed)
+            order = rng.choice([range(len(table.names)), rng.sample(range(len(table.names)), len(table.names))])
+            names = list(table.names)
+            if len(names) > 2 and rng.random() < 0.3:
+                names[table.key_at - 1] = "renamed"
+            rows = [[cell + "b" * (i == table.key_at) for i, cell in enumerate(row)] for row in table.rows]
+            text = table.text() + table.text([[row[i] for i in order] for row in [names, *rows]])
+            with self.subTest(seed=table.seed):
+                result, stored = self.import_table(table, "joined", text, stated=False)
+                self.assertIn(result.code, (0, 2))
+                if result.code == 0:
+                    accepted += 1
+                    self.assertEqual(names, table.names)
+                    self.assertEqual(stored, table.as_stored(table.rows + rows))
+        self.assertGreater(accepted, TABLES / 10)
+
+    def test_a_table_with_short_rows_is_refused(self):
+        for table in filter(lambda table: len(table.rows) >= 5, map(Table.of, range(TABLES))):
+            rng = random.Random(table.seed)
+            rows = [list(row) for row in table.rows]
+            for row in rng.sample(rows, 2):
+                row[0] += "x"  # An empty line would be no row.
+                row.pop()
+            with self.subTest(seed=table.seed):
+                result, stored = self.import_table(table, "short", table.text([table.names] * table.has_header + rows), stated=False)
+                if result.code == 0:
+                    self.assertFalse(table.has_header or any(row[-1].strip() for row in rows if len(row) == len(table.names)))
+                else:
+                    self.assertEqual(result.code, 2)
+
+    def test_escaped_cells_are_decoded_or_refused(self):
+        """As PostgreSQL's COPY writes them."""
+        escapes = str.maketrans({"\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t"})
+        for table in map(Table.of, range(TABLES)):
+            text = "".join("\t".join(cell.translate(escapes) for cell in row) + "\n" for row in [table.names, *table.rows])
+            key = table.names[table.key_at]
+            with self.subTest(seed=table.seed):
+                if table.has_header:
+                    result, stored = self.imported(f"escaped{table.seed}", key, text, ["--escapes"])
+                    self.assert_exit(0, result)
+                    self.assertEqual(stored, table.as_stored(table.rows))
+                elif "\\" in text:
+                    result, _ = self.imported(f"escaped{table.seed}", key, text, ["--skip-lines", "1", "--no-header"])
+                    self.assertEqual(result.code, 2)
 
     def test_valid_json_is_read_as_python_reads_it(self):
         for table in map(Table.of, range(0, TABLES, 4)):
@@ -166,7 +216,7 @@ class Tables(ClusterTest):
                 with self.subTest(seed=table.seed):
                     result = self.cluster.cli("import", "-", "--dry-run", "--key-field", table.names[table.key_at],
                                               *table.options(stated=True), stdin=text.encode())
-                    self.assertTrue(result.code == 2 or "warning: rows with a quote" in result.stderr, result)
+                    self.assert_exit(2, result)
         print(f"Python noticed the damage in {noticed} tables")
         self.assertGreater(noticed, TABLES / 5)
 

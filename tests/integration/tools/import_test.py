@@ -46,14 +46,14 @@ class Import(Bulk):
         self.assert_exit(2, self.cluster.cli("import", "-", "--key-field", "1", stdin=b"1,Ada\n2,Bo\n"), "say --no-header")
         self.assertEqual(read("1,Ada\n", "--key-field", "1", "--no-header"), {"1": '{"2":"Ada"}'})
         self.assertEqual(read("1,name\n7,Ada\n", "--key-field", "1", "--skip-lines", "1", "--columns", "1,name"), {"7": '{"name":"Ada"}'})
-        self.assert_exit(0, self.cluster.cli("import", "-", "--dry-run", "--key-field", "1", stdin=b"0,1\na,b\n"), "line of numbers")
+        self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", "--key-field", "1", stdin=b"0,1\na,b\n"), "looks like a row")
 
     def test_stray_spaces_and_repeated_keys_are_told(self):
         table = b"twice,1\nspaced ,2\ntwice,3\n"
-        said = self.cluster.cli("import", "-", "--no-header", stdin=table)
+        said = self.cluster.cli("import", "-", "--no-header", "--duplicates", "last", stdin=table)
         self.assert_exit(0, said, "part of the key: 1, first in line 2")
         self.assert_exit(0, said, "replace the earlier row: 1, first in line 3")
-        self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "-o", "json", stdin=table).stdout),
+        self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "--duplicates", "last", "-o", "json", stdin=table).stdout),
                          {"imported": 3, "failed": 0, "keys_with_spaces": 1, "repeated_keys": 1})
         for row, flags in ((b'{"key":"spaced ","value":"x"}', []), (b"key,value\nspaced ,eA==", ["--base64", "value"])):
             self.assert_exit(0, self.cluster.cli("import", "-", *flags, stdin=row + b"\n"), "part of the key: 1")
@@ -72,15 +72,21 @@ class Import(Bulk):
         packed = self.path("array.json.gz", gzip.compress(b'[{"key": "z", "flags": 0, "value": "eA=="}]'))
         said = self.cluster.cli("import", packed)
         self.assert_exit(0, said)
-        self.assertIn("look like base64", said.stderr)
         self.assertEqual(self.cluster.cli("get", "z").stdout, b"eA==")
         self.assert_exit(0, self.cluster.cli("import", packed, "--base64", "value"))
         self.assertEqual(self.cluster.cli("get", "z").stdout, b"x")
 
     def test_the_last_row_of_a_key_stays(self):
         lines = b"".join(b'{"key":"same","value":"%d"}\n' % i for i in range(1000))
-        self.assertEqual(self.cluster.cli("import", "-", stdin=lines).stdout, b"imported 1000, failed 0\n")
+        self.assertEqual(self.cluster.cli("import", "-", "--duplicates", "last", stdin=lines).stdout, b"imported 1000, failed 0\n")
         self.assertEqual(self.nodes[0].values(b"same", r=ALL), [b"999"])
+
+    def test_rows_of_one_key_must_be_identical(self):
+        self.assert_exit(0, self.cluster.cli("import", "-", stdin=b"key,value\nu1,a\nu1,a\n"))
+        self.assert_exit(2, self.cluster.cli("import", "-", stdin=b"key,value\nu2,a\nu2,b\n"), "line 3: repeats the key")
+        self.assertEqual(self.rows(b"u"), {b"u1": [b"a"], b"u2": [b"a"]})
+        many = b"key,value\n" + b"".join(b"%d,v\n" % i for i in range(900_001))
+        self.assert_exit(0, self.cluster.cli("import", "-", "--dry-run", stdin=many, seconds=60), "only the first 900,000 keys")
 
     def test_rejected_rows_can_be_imported_again(self):
         long = "x" * (2 << 20)
@@ -106,7 +112,7 @@ class Import(Bulk):
     def test_a_corrected_reject_has_the_value_of_a_clean_row(self):
         for number, (table, flags, value) in enumerate((
                 (b'key\tvalue\nc0\t"v"\tstray\n', ["--no-quotes"], b'"v"'),
-                (b"a,x,\n" * 20 + b"c1,y,z,stray\n", ["--no-header"], b'{"2":"y","3":"z"}'),
+                (b"key\tvalue\nc1\t1\\n2\tstray\n", ["--escapes"], b"1\n2"),
                 (b"0,a,x\n1,c2,y,stray\n", ["--columns", ",key,value"], b"y"))):
             rejects = self.path(f"corrected{number}.jsonl")
             self.assert_exit(2, self.cluster.cli("import", "-", *flags, "--rejects", rejects, stdin=table))
@@ -130,17 +136,18 @@ class Import(Bulk):
         self.assert_exit(0, self.cluster.cli("import", "-", *advice.split(), stdin=number))
         self.assertEqual(self.nodes[0].values(b"41"), [b"Ada"])
 
-    def test_a_suspicious_reading_gets_a_warning(self):
-        for table, warning in ((rb'a,say \"hi\"', "backslash that looks like an escape"),
-                               (b"a\t\\N", "backslash that looks like an escape"),
-                               (b"a;1,5\nb;2,5;x\nc;3,5\n", "another separator fits"),
-                               (b'a\t"Hello" she said', "quote that is not properly closed"),
-                               (b"a,x,\n" * 20 + b"b,y,z", "fill an unnamed last column")):
-            self.assert_exit(0, self.cluster.cli("import", "-", "--no-header", "--dry-run", stdin=table), warning)
-        self.assert_exit(2, self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"\\"hi\\" there"'),
-                         "a backslash does not escape")
-        self.assertNotIn("backslash", self.cluster.cli("import", "-", "--dry-run", stdin=b'key,value\na,"{""n"":""\\""""}"').stderr)
-        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b"Zo\xeb\n"), "not UTF-8")
+    def test_each_doubt_is_an_error_whose_option_settles_it(self):
+        for table, option, value in ((rb'a,say \"hi\"', ["--escapes"], 'say "hi"'),
+                                     (b"a\tC:\\temp", ["--no-escapes"], "C:\\temp"),
+                                     (b"a;1,5\nb;2,5", ["--separator", ";"], "1,5"),
+                                     (b'a\t"Hello" she said', ["--no-quotes"], '"Hello" she said'),
+                                     (b'a\t"1\nb\t2"', ["--quotes"], "1\nb\t2")):
+            command = ("import", "-", "--no-header", "--dry-run")
+            self.assert_exit(2, self.cluster.cli(*command, stdin=table), option[0])
+            settled = self.cluster.cli(*command, *option, stdin=table)
+            self.assert_exit(0, settled)
+            self.assertEqual(json.loads(settled.stdout.splitlines()[0]), {"key": "a", "value": value})
+        self.assert_exit(2, self.cluster.cli("delete", "--from", "-", stdin=b"Zo\xeb\n"), "line 1 is not UTF-8")
 
     def test_a_killed_import_goes_on(self):
         source = self.path("many.csv", b"key,value\n" + b"".join(b"m%d,%d\n" % (i, i) for i in range(ROWS)))
@@ -282,7 +289,7 @@ class Export(Bulk):
 class Warnings(Bulk):
     def test_a_repository_named_dash(self):
         result = run(["env", "-C", self.cluster.directory, *self.command, "cluster", "backup", "-"])
-        self.assert_exit(0, result, "- names a directory")
+        self.assert_exit(2, result, "./-")
 
     def test_an_invisible_character_in_a_new_passphrase(self):
         backup = ("cluster", "backup", self.path("vault"), "--passphrase-file", self.path("pasted", "seven green\u00a0lanterns".encode()))
@@ -294,9 +301,10 @@ class Warnings(Bulk):
         create = ("-o", "json", "keyspace", "create", "once", "--if-not-exists", "--r", "one", "--w", "2")
         first, second = self.cluster.cli(*create), self.cluster.cli(*create)
         self.assertEqual((first.code, second.code, second.stderr, second.stdout), (0, 0, "", first.stdout))
-        other = self.cluster.cli(*create, "--ttl", "30ms", "--partition-until", "/")
-        self.assert_exit(0, other, "was not changed: ttl_ms is 0, not 30; partition_until is")
-        self.assert_exit(0, other, "--ttl 30ms is less than a second")
+        self.assert_exit(2, self.cluster.cli(*create, "--ttl", "30ms"), "--ttl")
+        self.assert_exit(1, self.cluster.cli(*create, "--partition-until", "/"), "partition")
+        other = self.cluster.cli(*create, "--ttl", "30s")
+        self.assert_exit(0, other, "was not changed: ttl_ms is 0, not 30000")
         self.assertEqual(other.stdout, first.stdout)
         self.assertNotEqual(self.cluster.cli("keyspace", "create", "once").code, 0)
 
@@ -329,7 +337,7 @@ class ManyKeys(Bulk):
         converted = run(["jq", "-c", refused.stderr.split("'")[1]], stdin=listed).stdout
         self.assertEqual(converted, b'{"key":"no\\nsuch"}\n{"key":"404"}\n{"key":"none"}\n')
         self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=converted))
-        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b'"g1"\n'), "keys in quotes, which are part of the key: 1")
+        self.assert_exit(2, self.cluster.cli("delete", "--from", "-", stdin=b'"g1"\n'), "line 1 is in quotes")
 
     def test_delete(self):
         for i in range(5):

@@ -35,7 +35,7 @@ class Shell(ClusterTest):
         result = self.cluster.cli("shell", stdin=script.encode())
         self.assert_exit(0, result)
         self.assertEqual(result.stdout, b"v\n")
-        self.assert_exit(2, self.cluster.cli("shell", stdin=script.encode("utf-16")), "UTF-16")
+        self.assert_exit(2, self.cluster.cli("shell", stdin=script.encode("utf-16")), "save it as UTF-8")
         self.assert_exit(2, self.cluster.cli("shell", stdin=b"\x1f\x8b\x08"), "compressed by gzip")
         self.assert_exit(0, self.cluster.cli("shell", stdin="put straße x\n".encode("latin-1")), "line 1 is not UTF-8")
         self.assertEqual(self.cluster.cli("shell", stdin=b"put mac 1\rget mac\r").stdout, b"1\n")

@@ -83,7 +83,7 @@ TEST(Health, OneNodeDownMakesASingleCopyUnreadable) {
   cluster.AddKeyspace("cache", 1);
   EXPECT_EQ(
       cluster.Judge().summary,
-      "Unavailable: 3 of 4 nodes are up. Reads lack a quorum for 25% of the keys in keyspace \"cache\".");
+      "Unavailable: 3 of 4 nodes are up. Reads lack a quorum for 25.0% of the keys in keyspace \"cache\".");
 }
 
 TEST(Health, AFallbackHelpsOnlySloppyWritesToANodeThatIsDown) {
@@ -96,9 +96,9 @@ TEST(Health, AFallbackHelpsOnlySloppyWritesToANodeThatIsDown) {
     return cluster.Judge().summary;
   };
   EXPECT_THAT(summary(4, /*strict=*/false, /*down=*/true), StartsWith("Degraded"));
-  EXPECT_THAT(summary(3, /*strict=*/false, /*down=*/true), HasSubstr("up. Writes lack a quorum for 100%"));
-  EXPECT_THAT(summary(4, /*strict=*/true, /*down=*/true), HasSubstr("up. Writes lack a quorum for 75%"));
-  EXPECT_THAT(summary(4, /*strict=*/false, /*down=*/false), HasSubstr("up. Writes lack a quorum for 75%"));
+  EXPECT_THAT(summary(3, /*strict=*/false, /*down=*/true), HasSubstr("up. Writes lack a quorum for 100.0%"));
+  EXPECT_THAT(summary(4, /*strict=*/true, /*down=*/true), HasSubstr("up. Writes lack a quorum for 75.0%"));
+  EXPECT_THAT(summary(4, /*strict=*/false, /*down=*/false), HasSubstr("up. Writes lack a quorum for 75.0%"));
 }
 
 TEST(Health, AFallbackOnTheMachineOfAnotherReplicaDoesNotHelp) {
@@ -111,7 +111,7 @@ TEST(Health, AFallbackOnTheMachineOfAnotherReplicaDoesNotHelp) {
   };
   for (const char* const machines : {"abcd", "aaaa", "abcb"})
     EXPECT_THAT(summary(machines), StartsWith("Degraded"));
-  EXPECT_THAT(summary("abca"), HasSubstr("up. Writes lack a quorum for 50%"));
+  EXPECT_THAT(summary("abca"), HasSubstr("up. Writes lack a quorum for 50.0%"));
 }
 
 TEST(Health, LinearizableKeysNeedAMajorityOfVoters) {
@@ -121,7 +121,7 @@ TEST(Health, LinearizableKeysNeedAMajorityOfVoters) {
   EXPECT_EQ(Gist(cluster), "recovering no-vote");
   cluster.Kill(3);
   EXPECT_EQ(cluster.Judge().summary,
-            "Unavailable: 3 of 4 nodes are up. Reads and writes lack a quorum for 50% of the keys in "
+            "Unavailable: 3 of 4 nodes are up. Reads and writes lack a quorum for 50.0% of the keys in "
             "keyspace \"locks\".");
   cluster.facts(2).set_closed(true);
   EXPECT_EQ(Gist(cluster), "unavailable down closed");

@@ -74,7 +74,7 @@ TEST(HealthOfRegions, EachGroupNeedsItsOwnQuorum) {
   cluster.Kill(5);
   EXPECT_EQ(
       cluster.Judge().summary,
-      "Unavailable: 5 of 7 nodes are up. Reads and writes lack a quorum for 100% of the keys in keyspace "
+      "Unavailable: 5 of 7 nodes are up. Reads and writes lack a quorum for 100.0% of the keys in keyspace "
       "\"carts\". That affects clients in west.");
   cluster.topology().mutable_keyspaces(0)->set_local_quorums(false);
   EXPECT_EQ(cluster.Judge().verdict, "degraded");

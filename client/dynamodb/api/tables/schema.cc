@@ -9,6 +9,7 @@
 #include "client/dynamodb/api/call.h"
 #include "client/dynamodb/api/stream_names.h"
 #include "client/dynamodb/api/tables/lacking.h"
+#include "proto/support/text/utf8.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -95,8 +96,7 @@ bool ReadStreamSpecification(const Call& call, Fields& request, Table& table) {
 }
 
 void CheckTagText(std::string_view text, std::string_view what, size_t least, size_t most) {
-  const auto characters =
-      static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
+  const size_t characters = CountCharacters(text);
   const auto is_allowed = [](char c) {
     return (c & 0x80) != 0 || absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
            std::string_view(" +-=._:/@").find(c) != std::string_view::npos;
