@@ -113,7 +113,7 @@ class Node {
   void TickRestarts(const Turn& turn);
   void StepFromPeer(const Turn& turn, FromPeer&& input);
   void StepConfirmations(const Turn& turn, const Confirmations& stored);
-  void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply);
+  void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::StoreReply& reply);
   void StepCommitted(const Turn& turn, Committed&& batch);
   void StepPageRead(const Turn& turn, PageRead read);
   void StepRowRead(Now now, const Turn& turn, RowRead read);

@@ -193,7 +193,8 @@ void Node::StepConfirmations(const Turn& turn, const Confirmations& stored) {
   }
 }
 
-void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply) {
+void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op,
+                          const peer::StoreReply& reply) {
   if (KindOf(op) != OpKind::kCall) return router_.OwnerOf(op).OnStoreReply(turn, from, op, reply);
   if (coordinator_.proposer().Owns(op))
     return coordinator_.proposer().Answered(turn, from, fence, op, peer::Vote::Of(reply.code));

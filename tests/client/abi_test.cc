@@ -39,7 +39,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(ClusterChanges), 224u);
   EXPECT_EQ(sizeof(PlannedMove), 88u);
   EXPECT_EQ(sizeof(ShareBalance), 16u);
-  EXPECT_EQ(sizeof(ClusterPlan), 400u);
+  EXPECT_EQ(sizeof(ClusterPlan), 448u);
   EXPECT_EQ(sizeof(RangeMove), 184u);
   EXPECT_EQ(sizeof(NodeMoves), 112u);
   EXPECT_EQ(sizeof(MovesControl), 24u);

@@ -20,6 +20,12 @@ std::string Meaning(v1::PeerMessage message) {
   }
   if (message.has_compare_sums() && message.compare_sums().blocks().empty())
     message.mutable_compare_sums()->clear_blocks_begin();
+  // Without witnesses, a store describes no attempt.
+  if (message.has_store() && message.store().witnesses() == 0) {
+    message.mutable_store()->clear_write_id_high();
+    message.mutable_store()->clear_write_id_low();
+    message.mutable_store()->clear_limit_ms();
+  }
   // An unknown room is read as that of a put.
   if (message.has_propose() && message.propose().room() != static_cast<uint32_t>(peer::Room::kDeletes))
     message.mutable_propose()->clear_room();

@@ -22,6 +22,9 @@ std::string Meaning(v1::SessionRequest request) {
     *request.mutable_scan() = scan;
   if (const v1::RangeRequest range = request.range_exactly(); request.has_range_exactly())
     *request.mutable_range() = range;
+  // Pages are settled without it.
+  if (request.has_scan()) request.mutable_scan()->clear_mark_unsettled();
+  if (request.has_range()) request.mutable_range()->clear_mark_unsettled();
   if (request.scan().last_token() == UINT64_MAX) request.mutable_scan()->clear_last_token();
   if (request.put().if_absent()) {
     request.mutable_put()->clear_if_absent();

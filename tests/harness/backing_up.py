@@ -70,7 +70,8 @@ class Repository:
         return self.must("backup", *flags, cluster=cluster)
 
     def restore(self, cluster, *flags):
-        return self.must("restore", *flags, cluster=cluster)
+        """It confirms a restore into keyspaces that have keys."""
+        return self.must("restore", "--yes", *flags, cluster=cluster)
 
     def numbers(self):
         return [each["generation"] for each in self.must("list")["generations"]]

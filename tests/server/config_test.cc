@@ -194,8 +194,10 @@ TEST_F(ConfigTest, AListIsJoinedByCommasOutsideOfFiles) {
 
 TEST_F(ConfigTest, PermissionsAreTakenAsPeopleSaveThem) {
   const auto clean = ElementsAre("shop carts read+write", "* * read");
+  const std::string tls = "[security]\nca = \"a\"\ncertificate = \"c\"\nkey = \"k\"\n";
+  const std::string with_tls = File("tls.toml", tls);
   const auto in_file = [&](const std::string& list) {
-    const auto read = Read({"--config", File("g.toml", "[security]\npermissions = " + list)});
+    const auto read = Read({"--config", File("g.toml", tls + "permissions = " + list)});
     EXPECT_TRUE(read.ok()) << read.status();
     return read.ok() ? read->config.security.permissions : std::vector<std::string>();
   };
@@ -204,9 +206,12 @@ TEST_F(ConfigTest, PermissionsAreTakenAsPeopleSaveThem) {
               clean);
   for (const char* given : {" shop carts read+write , * * read,", "shop\tcarts\tread+write\n* * read\n",
                             "shop carts read+write,,* *  read"}) {
-    EXPECT_THAT(Read({}, {std::string("GYRE_SECURITY_PERMISSIONS=") + given})->config.security.permissions,
+    EXPECT_THAT(Read({"--config", with_tls}, {std::string("GYRE_SECURITY_PERMISSIONS=") + given})
+                    ->config.security.permissions,
                 clean);
-    EXPECT_THAT(Read({std::string("--security.permissions=") + given})->config.security.permissions, clean);
+    EXPECT_THAT(Read({"--config", with_tls, std::string("--security.permissions=") + given})
+                    ->config.security.permissions,
+                clean);
   }
   EXPECT_THAT(Error({"--security.permissions=a b\x1b read"}), HasSubstr("without control characters"));
 }
@@ -219,9 +224,7 @@ TEST_F(ConfigTest, OfPermissionsThatDoNothingAWarningNamesTheLine) {
               ElementsAre(HasSubstr(
                   "g.toml:8: security.permissions: \"shop *cart read\" has no effect: no keyspace")));
   EXPECT_THAT(Read({"--config", file, "--security.permissions=a b read"})->warnings, IsEmpty());
-  EXPECT_THAT(Read({"--security.permissions=a b read"})->warnings,
-              ElementsAre(HasSubstr(
-                  "flag --security.permissions: security.permissions: without TLS they have no effect")));
+  EXPECT_THAT(Error({"--security.permissions=a b read"}), HasSubstr("have no effect without TLS"));
   EXPECT_THAT(FileError("[security]\npermissions = [\n  \"a b read\",\n  \"a b reed\"]\n"),
               HasSubstr("g.toml:4: security.permissions: \"a b reed\" is not a valid permission"));
 }

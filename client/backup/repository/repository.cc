@@ -1,6 +1,7 @@
 // Opens a repository, and reads the heads of its generations.
 #include "client/backup/repository/repository.h"
 
+#include <absl/strings/ascii.h>
 #include <algorithm>
 
 #include "client/backup/encryption/encrypted_store.h"
@@ -48,7 +49,12 @@ absl::StatusOr<LocationSurvey> SurveyLocation(ObjectStore& store) {
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create,
                                                             const Unlocking& unlocking) {
   const bool is_url = location.starts_with("s3:") || location.find("://") < location.find('/');
-  if (!is_url && (location == "-" || location.find(':') < location.find('/'))) {
+  const size_t colon = location.find(':');
+  const auto is_digit = [&](size_t at) { return at < location.size() && absl::ascii_isdigit(location[at]); };
+  const bool is_time =
+      is_digit(colon - 2) && is_digit(colon - 1) && is_digit(colon + 1);  // as in night-03:00
+  const bool names_host = colon < location.find('/') && !is_time;
+  if (!is_url && (location == "-" || names_host)) {
     return absl::InvalidArgumentError(
         "a repository cannot be a stream, or be on another host; give a directory of this machine, or "
         "s3://BUCKET/PREFIX. For a directory of that name, write ./" +

@@ -29,7 +29,6 @@ bool LooksEscaped(std::string_view text, const Record& record, char separator) {
                ? text.find("\\\"") != text.npos
                : record.has_bare_quote && std::ranges::any_of(record.cells, escapes_all_quotes);
   }
-  // An export would have doubled a backslash that begins no escape.
   for (; at != text.npos; at = text.find('\\', at + 2)) {
     if (at + 1 == text.size() || std::string_view("\\N\t\nntrbfv0").find(text[at + 1]) == text.npos)
       return false;

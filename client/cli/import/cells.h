@@ -88,7 +88,7 @@ Record ParseRecord(std::string_view text, CellStyle style);
 // Parses the record at `offset` without consuming it. Stops early if it is too long. Fails as `input` does.
 absl::StatusOr<Record> PeekRecord(TextInput& input, size_t offset, CellStyle style);
 
-// Whether a record that was parsed without escapes may have them. `text` is the record as it is written.
+// Whether `text`, which was parsed as `record` without escapes, may have them: with tabs, if all are valid.
 bool LooksEscaped(std::string_view text, const Record& record, char separator);
 
 // Without blanks at its ends.

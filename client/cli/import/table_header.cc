@@ -306,6 +306,7 @@ absl::StatusOr<TableHeader> FindHeader(const TableStart& start, RowForm& form) {
       header = std::move(loose);
   }
   if (!header.ok()) return header;
+  if (form.HasHeader() && !form.quotes && header->text.starts_with('"')) form.quotes = true;
   header->style.quotes = StyleOf(form, header->style.separator).quotes;
   if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;
   return header;

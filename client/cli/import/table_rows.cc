@@ -47,7 +47,7 @@ class CellRows final : public Rows {
       if (!found.ok()) return found.status();
       if (*found == RecordReader::Found::kEnd) return false;
       if (const char* doubt = DoubtAbout(row, record))
-        return row.status = absl::InvalidArgumentError(absl::StrCat("line ", row.line, " ", doubt));
+        return absl::InvalidArgumentError(absl::StrCat("line ", row.line, " ", doubt));
       if (*found == RecordReader::Found::kLost) return Lost(row);
       if (row.status.ok() && FilledWidth(record.cells) == 0) continue;
       if (row.status.ok() && IsHeader(record.cells)) {
@@ -75,12 +75,14 @@ class CellRows final : public Rows {
   bool is_tsv() const { return header_.style.separator == '\t'; }
 
   // Why it is unknown what the row means, and where the next one begins; or nullptr.
-  const char* DoubtAbout(const Row& row, const Record& record) const {
+  const char* DoubtAbout(const Row& row, const Record& record) {
     if (!form_.escapes && LooksEscaped(row.text, record, header_.style.separator)) {
       return "has a backslash that may be an escape. Import the file again: with --escapes if it is an "
              "export of "
              "PostgreSQL or MySQL, or with --no-escapes to keep backslashes";
     }
+    // An export would have doubled this backslash, so the file is none.
+    if (!form_.escapes && is_tsv() && absl::StrContains(row.text, '\\')) form_.escapes = false;
     if (is_tsv() && record.lines > 1 && !form_.quotes && header_.style.quotes && record.valid() &&
         ArePlainRows(row.text, header_.style, header_.names.size())) {
       return "begins a quoted cell whose lines could also be rows. Import the file again: with --quotes if "
@@ -168,7 +170,7 @@ class CellRows final : public Rows {
         options));
   }
 
-  const RowForm form_;
+  RowForm form_;
   const KeyTemplate key_;
   const TableHeader header_;
   RecordReader reader_;

@@ -41,7 +41,7 @@ void SettleOp::OnRowSettled(const Turn& turn, uint32_t place, CallResult&& resul
   rows()[place].values = std::move(got.values);
   rows()[place].context = std::move(got.context);
   // The values may have grown since the page was read.
-  if (place > 0 && value_bytes_ > 2 * peer::FetchPage::kBytesMax) EndPageBefore(place);
+  if (place > 0 && value_bytes_ > size_t{2} * peer::FetchPage::kBytesMax) EndPageBefore(place);
   Advance(turn);
 }
 

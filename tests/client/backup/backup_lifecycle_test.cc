@@ -52,7 +52,9 @@ class BackupLifecycle : public testing::Test {
   }
 
   // The steps of gyre cluster backup.
-  TakeResult BackUp(const TakeOptions& options = {}) {
+  TakeResult BackUp(TakeOptions options = {}) {
+    if (options.retention == RetentionChange() && ReadHistory(*Open()).value().generations.empty())
+      options.retention.count = 7;
     const std::unique_ptr<ObjectStore> store = Open();
     cluster_->now_ms = absl::ToUnixMillis(now_);
     TakeResult taken = cluster_->BackUp(*store, options).value();

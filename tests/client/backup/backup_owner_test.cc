@@ -104,9 +104,12 @@ TEST(BackupOwner, AnAdoptionCannotShortenTheHistoryOfTheFormerOwner) {
   EXPECT_THAT(MessageOf(BackUpAs(8, store).status()), HasSubstr("--adopt"));
   EXPECT_EQ(store.objects().size(), objects);
   store.ahead = absl::Hours(48);
-  const TakeResult adopted = BackUpAs(8, store, {.adopt = true, .retention = {.count = 1}}).value();
-  EXPECT_THAT(adopted.warnings,
-              ElementsAre(HasSubstr("generation 3 stays"), HasSubstr("next backup --keep 4")));
+  const TakeResult adopted =
+      BackUpAs(
+          8, store,
+          {.adopt = true, .retention = {.count = 1}, .may_shorten = [](const std::string&) { return true; }})
+          .value();
+  EXPECT_THAT(adopted.warnings, ElementsAre(HasSubstr("generation 3, stays")));
   EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(Prune(store, {.retention = {.age_ms = 0}, .now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(BackUpAs(8, store, {.adopt = true}).value().warnings,

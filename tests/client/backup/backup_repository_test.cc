@@ -367,16 +367,19 @@ TEST(BackupRepository, TheNextReplicaIsOfferedTheMarksOfOneThatWasJustRead) {
   EXPECT_EQ(index.OfferFor("n2", std::vector{Stretch()}).value().marked.size(), 3U);
 }
 
-TEST(BackupRepository, RotIsHandedOnUntilABackupVerifies) {
-  MemoryStore store;
-  ASSERT_TRUE(BackUp(store, "abc").ok());
-  auto& [pack, object] = *store.objects().lower_bound(kPacks);
-  object.content[object.content.size() / 2] ^= 1;
-  ASSERT_TRUE(BackUp(store, "abc").ok());
-  ASSERT_TRUE(BackUp(store, "abc", BackupKind::kVerifying).ok());
-  const DamagedRange b = {"apples", 'b', 'b', "memory/" + pack + " is damaged"};
-  const std::map<uint64_t, std::vector<DamagedRange>> found = {{1, {b}}, {2, {b}}, {3, {}}};
-  EXPECT_EQ(Check(store, {}).value().generations, found);
+TEST(BackupRepository, RotEndsWithAVerifyingBackupOrAfterTenOthers) {
+  for (const BackupKind kind : {BackupKind::kVerifying, BackupKind::kUsual}) {
+    MemoryStore store;
+    ASSERT_TRUE(BackUp(store, "abc").ok());
+    auto& [pack, object] = *store.objects().lower_bound(kPacks);
+    object.content[object.content.size() / 2] ^= 1;
+    const DamagedRange b = {"apples", 'b', 'b', "memory/" + pack + " is damaged"};
+    const uint64_t last = kind == BackupKind::kVerifying ? 2 : 11;
+    for (uint64_t number = 2; number <= last; ++number) ASSERT_TRUE(BackUp(store, "abc", kind).ok());
+    const auto found = Check(store, {}).value().generations;
+    EXPECT_EQ(found.at(1), std::vector{b});
+    EXPECT_TRUE(found.at(last).empty());
+  }
 }
 
 }  // namespace

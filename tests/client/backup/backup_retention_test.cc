@@ -55,7 +55,10 @@ TEST(BackupCalendar, ItsCountsPassFromHeadToHead) {
   MemoryStore store;
   FakeCluster cluster(7);
   const auto head = [&](const RetentionChange& change) {
-    return EncodeGeneration(cluster.BackUp(store, {.retention = change}).value().generation);
+    return EncodeGeneration(
+        cluster.BackUp(store, {.retention = change, .may_shorten = [](const std::string&) { return true; }})
+            .value()
+            .generation);
   };
   EXPECT_THAT(head({.count = 1, .age_ms = 2}), HasSubstr(R"("format":5,)"));
   EXPECT_THAT(head({.daily = 3, .weekly = 4, .monthly = 5}), HasSubstr(R"("format":5,)"));

@@ -61,7 +61,7 @@ struct RoundsWorld {
   }
 
   ClusterInfo cluster = {.cluster_id = 7, .active_layouts = 1, .keyspaces = {{.id = 1, .name = "carts"}}};
-  TakeOptions options;
+  TakeOptions options = {.hold = false};
   SnapshotRounds rounds{options, 7};
   std::map<std::string, absl::Status> failing;
   absl::Time back_at = absl::InfiniteFuture();
@@ -169,7 +169,7 @@ TEST_F(BackupRounds, TheWaitForABusyMemberEnds) {
 TEST_F(BackupRounds, AHoldIsTriedThreeTimes) {
   for (const int slow : {2, 3}) {
     RoundsWorld world;
-    world.cluster.keyspaces[0].conflict = "linearizable";
+    world.options.hold = true;
     world.slow_holds = slow;
     EXPECT_EQ(world.Take(), "[12345][12345][12345]");
     EXPECT_EQ(world.rounds.moment().held, slow == 2);

@@ -126,16 +126,14 @@ TEST_F(RestoredTable, ALiveOneGetsRowsOnlyInTheKeyspacesThatItUses) {
   EXPECT_THAT(Names(Planned().value().keyspaces), ElementsAre("default", "dynamodb", "dynamodb.orders.u"));
 }
 
-TEST_F(RestoredTable, ANamesakeIsLeftAlone) {
+TEST_F(RestoredTable, ANamesakeFailsTheRestore) {
   using Description = dynamodb::TableDescription;
   for (const absl::StatusOr<Description>& other : std::vector<absl::StatusOr<Description>>{
            Description{.name = "orders", .id = "u", .created_ms = 8},
            Description{.name = "orders", .id = "t", .created_ms = 7, .state = State::kDeleting},
            absl::DataLossError("unreadable")}) {
     live["orders"] = other;
-    const TablePlan plan = Planned().value();
-    EXPECT_THAT(Names(plan.keyspaces), ElementsAre("default", "dynamodb"));
-    EXPECT_THAT(plan.warnings, ElementsAre(HasSubstr("orders is not restored")));
+    EXPECT_TRUE(absl::IsFailedPrecondition(Planned().status()));
     EXPECT_TRUE(absl::IsFailedPrecondition(Planned({.table = "orders"}).status()));
   }
 }

@@ -69,7 +69,7 @@ TEST_F(AutomationTest, AMistakenListRemovesNobody) {
   ExpectRefused({"a", "b", "c", "dd"}, "no running node has the name, address or id \"dd\"");
   ExpectRefused({"a", "b", "c", Id(3)}, "is listed twice", kUsage);
   ExpectRefused({"00000000"}, "matches several nodes", kUsage);
-  ExpectRefused({"a"}, "--allow-fewer-copies");
+  ExpectRefused({"a"}, "--allow-fewer-copies", kUsage);
   EXPECT_EQ(Set({"a", "--allow-fewer-copies", "--dry-run"}), kDone) << err;
 }
 
@@ -83,7 +83,7 @@ TEST_F(AutomationTest, TheAdviceFitsAClusterWithRegions) {
   copies.set_region("east");
   copies.set_n(3);
   ExpectRefused({"a", "b", "c", "--only-region=esat", "--dry-run"}, "is in the region east, not in esat");
-  ExpectRefused({"a", "b"}, "first lower them with gyre cluster plan --copies");
+  ExpectRefused({"a", "b"}, "first lower them with gyre cluster plan --copies", kUsage);
 }
 
 TEST_F(AutomationTest, ZonesAreAdvisedWithACommandThatTakesThem) {

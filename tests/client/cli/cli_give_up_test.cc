@@ -71,7 +71,7 @@ TEST_F(GiveUpTest, AProgramThatDoesNotSayYesGetsThePreviewAndChangesNothing) {
   EXPECT_EQ(Gyre({"-o", "json", "cluster", "give-up", "b"}), kUsage);
   EXPECT_EQ(Json::parse(out), Json::parse(R"({"applied": false, "given_up": ["b00000000000000b"], "kept": [],
       "loss": ["writes with W=1"], "warnings": ["it must stay off"]})"));
-  EXPECT_THAT(err, HasSubstr("repeat this with --yes"));
+  EXPECT_THAT(err, HasSubstr("repeat the command with --yes"));
   ASSERT_EQ(node.give_ups.size(), 1u);
   EXPECT_FALSE(node.give_ups[0].apply());
 }

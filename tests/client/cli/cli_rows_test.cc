@@ -245,7 +245,7 @@ TEST_F(RowsTest, AnOptionSaysWhatABackslashMeans) {
     EXPECT_THAT(Read(text, {.escapes = true}), ElementsAre("a=say \"hi\"")) << text;
   }
   // No export writes these.
-  EXPECT_THAT(Read("key\tvalue\na\tC:\\Users\\new\n"), ElementsAre("a=C:\\Users\\new"));
+  EXPECT_THAT(Read("key\tvalue\na\tC:\\Users\nb\tC:\\new\n"), ElementsAre("a=C:\\Users", "b=C:\\new"));
   EXPECT_THAT(Read("key,value\na,\"C:\\temp\\\"\nb,\\n\n"), ElementsAre("a=C:\\temp\\", "b=\\n"));
 }
 

@@ -77,8 +77,8 @@ TEST_F(StatusScreen, OneNodeDown) {
 Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 
 Problem: db-3 is down (began 12s ago).
-  db-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100% of the keys
-  have 2 of 3 copies.
+  db-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100.0% of the
+  keys have 2 of 3 copies.
   Restart it, and it catches up automatically:
       ssh db-3 sudo systemctl restart gyred
   If it is permanently lost, declare it dead. The status then shows how to replace it:
@@ -99,12 +99,12 @@ TEST_F(StatusScreen, TwoNodesDown) {
   cluster.status.set_layout_blocked("only 1 of 3 voters can be reached, and 2 are needed");
   cluster.Advise("take-over", 1, "gyre cluster take-over --keep");
   EXPECT_EQ(Shown(), R"(
-Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the keys in keyspace
+Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100.0% of the keys in keyspace
 "default".
 
 Problem: 2 nodes are down: db-2, db-3 (began 12s ago).
-  db-1 cannot reach them. Recent writes to 100% of the keys in keyspace "default" may exist only on
-  the down nodes, so keep their disks. 100% of the keys have 1 of 3 copies.
+  db-1 cannot reach them. Recent writes to 100.0% of the keys in keyspace "default" may exist only
+  on the down nodes, so keep their disks. 100.0% of the keys have 1 of 3 copies.
   Restart them, and they catch up automatically:
       ssh db-2 sudo systemctl restart gyred
       ssh db-3 sudo systemctl restart gyred
@@ -156,7 +156,7 @@ Recovering: 3 of 3 nodes are up. Every key has a quorum, but some have no replic
 
 Under way: db-2 is refilling its store (began 3m20s ago).
   A store that was lost or rebuilt serves no reads in a range until it has fetched that range.
-  Writes acknowledged at their keyspace's current W are safe. 100% of the keys have 2 of 3 copies.
+  Writes acknowledged at their keyspace's current W are safe. 100.0% of the keys have 2 of 3 copies.
   Keep all other nodes up until that ends. To see the time left:
       gyre cluster moves
 
@@ -175,7 +175,7 @@ TEST_F(StatusScreen, Rebalance) {
   EXPECT_EQ(Shown(), R"(
 Recovering: 4 of 4 nodes are up. Every key has a quorum.
 
-Under way: A rebalance is 25% done, with about 5 min left.
+Under way: A rebalance is 25.0% done, with about 5m left.
   Nodes are fetching the ranges that the new layout gives them. The old copies stay until the new
   ones are complete.
   No action is needed. To monitor it, or to pause it if it slows clients down:

@@ -139,7 +139,7 @@ TEST_F(DynamoDbTables, AWalkMendsAllOtherRowsAndWaitsAtOneOfAnUnknownFormat) {
   std::vector<std::string> problems;
   for (int steps = 0; steps < 100 && problems.empty(); ++steps) problems = a.jobs.Step().problems;
   EXPECT_EQ(Entries().size(), 600U);
-  EXPECT_THAT(problems, ElementsAre(HasSubstr("gyre -k " + keyspace + " delete --key-base64 N/8=")));
+  EXPECT_THAT(problems, ElementsAre(HasSubstr("run gyre-dynamodb --mend-indexes, which prints")));
   EXPECT_EQ(Counted(a, "red"), "ValidationException");
   ASSERT_TRUE(a.cluster.client.Delete("7\xff", {.keyspace = keyspace}).ok());
   for (int steps = 0; steps < 100 && b.jobs.Step().in_a_hurry;) ++steps;

@@ -216,7 +216,7 @@ class Encrypted(ClusterTest):
             repository.write({name: b"damaged"})
             warning, = repository.must("prune")["warnings"]
             self.assertIn(name + " is damaged", warning)
-            restored = repository.run("restore", cluster=self.cluster)
+            restored = repository.run("restore", "--yes", cluster=self.cluster)
             self.assert_exit(0, restored)
             self.assertIn("interrupted restore is damaged", json.loads(restored.stdout)["warnings"][0])
             self.assertEqual(repository.must("prune")["warnings"], [])
@@ -238,12 +238,13 @@ class Encrypted(ClusterTest):
     def test_passphrase_files_as_people_save_them(self):
         self.begin(self.directory)
         file, text = self.home / "pass word.txt", PASSPHRASE.encode()
-        for saved in (text, text + b"\n", text + b" \r\n", b"\xef\xbb\xbf" + text + b"\r", b"\n\t" + text + b"\n\n"):
+        for saved in (text, text + b"\n", text + b" \r\n", b"\xef\xbb\xbf" + text + b"\r", b"\n\t" + text + b"\n\n",
+                      PASSPHRASE.encode("utf-16")):
             file.write_bytes(saved)
             without_passphrase(self.directory).must("list", "--passphrase-file", file)
         new = InDirectory(self.home / "new")
         for saved, words in ((b" \n", "is empty"), (b"# for backups\n" + text, "several lines"), (b"null\n", "fewer than 8"),
-                             (PASSPHRASE.encode("utf-16"), "save it as UTF-8"), (PASSPHRASE.encode("utf-16-le"), "save it as UTF-8"),
+                             (PASSPHRASE.encode("utf-16-le"), "save it as UTF-8"),
                              (text + b"\xe4", "save it as UTF-8"), (text + b"\x1a", "control"), (text * 100, "more than 1024")):
             file.write_bytes(saved)
             result = new.run("backup", "--passphrase-file", file, cluster=self.cluster)

@@ -170,8 +170,8 @@ class History(ClusterTest):
         self.assertEqual(next(replies), admin_pb2.BackupReply(held=False))
 
     def test_a_generation_records_whether_it_held(self):
+        self.repository.backup(self.cluster, "--no-hold")
         self.repository.backup(self.cluster)
-        self.repository.backup(self.cluster, "--hold")
         self.cluster.create_keyspace("locks", n=3, conflict="linearizable")
         self.addCleanup(self.cluster.drop_keyspace, "locks")
         self.repository.backup(self.cluster)

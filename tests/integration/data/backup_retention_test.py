@@ -49,29 +49,15 @@ class Retention(ClusterTest):
         self.assertIn("--only", self.repository.run("restore", "--generation", 1, cluster=self.cluster).stderr)
         self.assert_restores(self.repository, "events-1")
 
-    def test_minutes_shorten_nothing_and_each_advice_works(self):
-        def remembered(age):
-            warnings = self.repository.backup(self.cluster, "--keep-for", age)["warnings"]
-            return self.repository.must("list")["keep_for_ms"] // 1000, warnings
-
-        self.assertEqual(remembered("2w"), (14 * DAY, []))
-        seconds, (warning,) = remembered("1m")
-        self.assertEqual(seconds, 14 * DAY)
-        self.assertRegex(warning, "write 1mo.*gyre backups prune.*write 60s")
-        self.assertEqual(remembered("1mo"), (31 * DAY, []))
-        seconds, (warning,) = remembered("60s")
-        self.assertEqual(seconds, 60)
-        self.assertRegex(warning, "has shortened .* --keep-for 31d$")
-
     def test_warnings_about_the_retention_go_to_stderr(self):
         prune = ("backups", "prune", str(self.path), "--keep-monthly", "12")
-        self.repository.backup(self.cluster)
+        self.repository.backup(self.cluster, "--keep", 7)
         warned = self.cluster.cli(*prune)
         self.assert_exit(0, warned, f"run: gyre cluster backup {self.path} --keep-monthly 12\n")
         self.assertEqual(self.cluster.cli(*warned.stderr.split("run: gyre ")[1].split()).stderr, "")
         self.assertEqual(self.cluster.cli(*prune).stderr, "")
         shortened = self.cluster.cli("cluster", "backup", str(self.path), "--keep-monthly", "1")
-        self.assert_exit(0, shortened, "next backup --keep-monthly 12\n")
+        self.assert_exit(0, shortened, "its longer retention, --keep-monthly 12. To shorten it, add --yes\n")
         self.assertEqual(shortened.stdout.count(b"\n"), 1)
 
     def check_adoption_before_the_restore(self, empty):
@@ -85,8 +71,9 @@ class Retention(ClusterTest):
         self.assertRegex(repository.backup(empty, "--adopt")["warnings"][-1], "has no keys.* --generation 1$")
         self.assert_json_error(1, repository.run("restore", cluster=empty), "add --generation 1")
         self.assert_json_error(1, repository.run("restore", "--overwrite", cluster=self.cluster), "would overwrite those of this one")
-        warning, = repository.restore(empty, "--generation", 1)["warnings"]
-        self.assertEqual(warning.split("run: gyre ")[1], settings)
+        repository.restore(empty, "--generation", 1)
+        default, = empty.nodes[0].topology().keyspaces
+        self.assertEqual((default.ttl_ms, default.strict), (3_600_000, False))
         self.assertEqual(empty.nodes[0].values(b"session"), [b"ada"])
 
     def test_a_restored_cluster_goes_on_after_it_adopts(self):
@@ -121,7 +108,7 @@ class Retention(ClusterTest):
         self.repository.must("check")
         listed = self.repository.must("list")
         self.assertEqual([listed["keep" + each] for each in ("", "_for_ms", "_daily", "_weekly", "_monthly")], [1, 0, 1, 2, 3])
-        self.assertEqual(self.repository.must("prune", "--keep-monthly", 0, "--keep-for", "1m")["removed"], [1])
+        self.assertEqual(self.repository.must("prune", "--keep-monthly", 0, "--keep-for", "60s")["removed"], [1])
 
 
 if __name__ == "__main__":

@@ -70,7 +70,7 @@ class BackupTest(ClusterTest):
         return self.gyre_json(cluster or self.cluster, "cluster", "backup", path or self.path, *flags)
 
     def restore(self, cluster, *flags, path=None):
-        return self.gyre_json(cluster, "cluster", "restore", path or self.path, *flags)
+        return self.gyre_json(cluster, "cluster", "restore", path or self.path, "--yes", *flags)
 
     def assert_same(self, cluster):
         for keyspace in ("default", "wins"):
@@ -112,7 +112,7 @@ class BackupTest(ClusterTest):
                              [("default", keys - 40), ("wins", 40)])
             self.assertEqual(restored, {"nodes": 3, "keys": keys, "written": keys, "kept": 0,
                                         "bytes": taken["bytes"], "files": taken["files"], "resumed": False,
-                                        "generation": 1, "held": False, "skipped": [], "differing": 0, "expired": 0,
+                                        "generation": 1, "held": True, "skipped": [], "differing": 0, "expired": 0,
                                         "dry_run": False, "created_keyspaces": ["wins"], "created_tables": [],
                                         "live_tables": [], "left_out_tables": []})
             self.assert_same(target)

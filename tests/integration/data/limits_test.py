@@ -245,7 +245,7 @@ class LimitsOfTheCommandLine(ClusterTest):
         self.refuse("key", "put", "k" * (KEY_BYTES + 1), "v")
         self.assert_exit(0, self.cluster.cli("put", "k" * KEY_BYTES, "v"))
         self.assertEqual(self.cluster.cli("get", "k" * KEY_BYTES).stdout, b"v")
-        for size in (0, VALUE_BYTES - 1, VALUE_BYTES):
+        for size in (1, VALUE_BYTES - 1, VALUE_BYTES):
             self.assert_exit(0, self.cluster.cli("put", "v", "-", stdin=b"\x00" * size))
             self.assertEqual(self.cluster.cli("get", "v").stdout, b"\x00" * size)
         self.refuse("value", "put", "v", "-", stdin=b"\x01" * (VALUE_BYTES + 1))

@@ -48,8 +48,9 @@ class Partitions(ClusterTest):
         self.assert_status(grpc.StatusCode.RESOURCE_EXHAUSTED, "limits.partition_rows", node.put, new, b"v", keyspace="orders")
         self.gyre("put", FIRST + "000000000", "again")
         self.assertEqual([(each["partition"], each["rows"]) for each in self.gyre("node", "stats")["partitions"]], [(FIRST, ROWS)])
-        node.wait_logged(re.compile(f'a partition is full.* partition="{FIRST}"'))
-        self.assertIn(f'gyre_partition_fullness{{keyspace="orders",partition="{FIRST}"', node.http("/metrics")[1])
+        token = self.gyre("locate", FIRST + "any")["token"]
+        node.wait_logged(re.compile(f"a partition is full.*{token}"))
+        self.assertIn(f'gyre_partition_fullness{{keyspace="orders",token="{token}"', node.http("/metrics")[1])
         node.kill()
         self.cluster.start()
         wait_until("it is counted anew", lambda: node.metric("gyre_partition_fullness_max") == 1)
@@ -63,7 +64,7 @@ class Partitions(ClusterTest):
         gets = [{"get": kv_pb2.GetRequest(keyspace="orders", key=b"hot/%d" % i)} for i in range(5000)]
         wait_until("it is noticed", lambda: node.session(gets) and node.metric("gyre_partition_calls_per_second_max") > 0, 60)
         self.assertEqual([each["partition"] for each in self.gyre("node", "stats")["partitions"]], ["hot/"])
-        node.wait_logged(re.compile('a partition is hot.* partition="hot/"'))
+        node.wait_logged(re.compile("a partition is hot.*" + self.gyre("locate", "hot/1")["token"]))
 
     def test_leaving_damage_backup_and_restore(self):
         self.fill(3)

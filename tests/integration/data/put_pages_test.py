@@ -43,7 +43,7 @@ class PutPages(unittest.TestCase):
             kept = {key: [b"newer"] for key in list(self.contents)[100:5000:1000]}
             for key in kept:
                 target.nodes[0].put(key, b"newer")
-            self.assertEqual(gyre(target, "cluster", "restore", self.path)["kept"], len(kept))
+            self.assertEqual(gyre(target, "cluster", "restore", self.path, "--yes")["kept"], len(kept))
             self.assertTrue(contents(target.nodes[0]) == self.contents | kept)
 
     def test_a_node_is_killed(self):

@@ -28,23 +28,22 @@ class Restores(ClusterTest):
     def files(self):
         return {path: path.stat().st_mtime_ns for path in pathlib.Path(self.repository.location).rglob("*")}
 
-    def test_naming_a_keyspace_does_not_revert_all_others_in_silence(self):
+    def test_reverting_keys_needs_a_confirmation(self):
         self.node.put(b"order", b"unpaid")
         self.repository.backup(self.cluster)
         restore = [GYRE, "--endpoints", self.node.address, "-k", "default", "cluster", "restore", self.repository.location, "--overwrite"]
         for flags, answer, code, value in (([], "no", 1, b"paid"), ([], "yes", 0, b"unpaid"), (["--yes"], None, 0, b"unpaid")):
             self.node.put(b"order", b"paid")
             terminal = self.enterContext(contextlib.closing(Terminal([*restore, *flags], ENVIRONMENT)))
-            terminal.until("--only")
             if answer:
-                terminal.until("Revert the keys of all keyspaces")
+                terminal.until("Go ahead? [y/N] ")
                 terminal.type(answer + "\n")
             self.assertEqual((terminal.read()[1], self.node.values(b"order")), (code, [value]))
 
         self.node.put(b"order", b"paid")
         scripted = run([*restore, "-o", "json"])
-        self.assertEqual((scripted.code, self.node.values(b"order")), (0, [b"unpaid"]))
-        self.assertIn("use --only default", json.loads(scripted.stderr)["warning"]["message"])
+        self.assertEqual((scripted.code, self.node.values(b"order")), (2, [b"paid"]))
+        self.assertIn("revert those that were changed", json.loads(scripted.stderr)["error"]["message"])
         self.node.delete(b"order")
 
     def test_a_dry_run_changes_nothing_and_counts_as_the_restore_does(self):
@@ -137,7 +136,7 @@ class Restores(ClusterTest):
                              "warning: an interrupted restore of generation 1 can no longer be resumed")
             self.assertEqual(target.cli("backups", "forget", location, "2", "--yes").stderr, "")
             self.assert_exit(1, target.cli(*restore), "generation 3 may hold only its unfinished work")
-            self.assert_exit(0, target.cli(*restore, "--generation", "3"), "its generation is no longer available")
+            self.assert_exit(0, target.cli(*restore, "--generation", "3", "--yes"), "its generation is no longer available")
             self.assertEqual(self.repository.restore(target, "--only", "films")["warnings"], [])
 
     def test_a_restore_that_writes_nothing_warns_on_stderr(self):
@@ -153,7 +152,7 @@ class Restores(ClusterTest):
                 (["spoilt", "--prefix", "z"], "gyre: warning: no selected key of this generation begins with the prefix\n"),
                 (["vacant"], "gyre: warning: generation 1 has no keys to restore in the selected keyspaces; "
                              "gyre backups list --keyspaces shows what each generation has\n")):
-            result = self.cluster.cli("cluster", "restore", self.repository.location, "--only", *flags)
+            result = self.cluster.cli("cluster", "restore", self.repository.location, "--yes", "--only", *flags)
             self.assertEqual((result.code, result.stderr), (0, warning))
 
     def test_damage_that_blocks_forget_is_reported_on_stderr(self):

@@ -79,7 +79,7 @@ class Faults(ClusterTest):
             kill("backup", "--no-prune", cluster=self.cluster)
             newest = repository.backup(self.cluster, "--no-prune")["generation"]
             kill("prune", *KEEP_ONE)
-            kill("restore", *AS_COPY, "--generation", newest, cluster=self.cluster)
+            kill("restore", "--yes", *AS_COPY, "--generation", newest, cluster=self.cluster)
             for number in reversed(repository.numbers()):
                 self.assert_restores(repository, number, states.setdefault(number, state))
             self.assertEqual(repository.must("prune", *KEEP_ONE)["postponed"], "")

@@ -28,7 +28,7 @@ class CutLink(unittest.TestCase):
         self.assertFalse(status(cluster, nodes=[third])["converged"])
         said(cluster, "cluster", "plan", "--remove", id_of(far), "--out", "plan.json", nodes=[asked])
         for command in (["give-up", id_of(far), "--yes"], ["take-over", "--keep", id_of(asked), id_of(third), "--yes"],
-                        ["apply", "plan.json", "--force"]):
+                        ["apply", "plan.json", "--force", "--yes"]):
             result = gyre(cluster, "cluster", *command, nodes=[asked])
             self.assertTrue(result.code != 0 and "runs, and is not lost" in result.stderr, result)
 

@@ -103,7 +103,9 @@ class FullDisks(unittest.TestCase):
         for index, node in enumerate(self.cluster.nodes[:3]):
             self.disks.fill(index, spare=int(node.metric("gyre_disk_reserve_bytes")) + 3 * MIB)
         wait_until("the plan warns of all three", lambda: len(plan(self.cluster, "--remove", leaver)[0]["warnings"]) == 3)
-        applied = gyre(self.cluster, "cluster", "apply", plan(self.cluster, "--remove", leaver)[1])
+        apply = ("cluster", "apply", plan(self.cluster, "--remove", leaver)[1])
+        self.assertEqual(gyre(self.cluster, *apply).code, 2)
+        applied = gyre(self.cluster, *apply, "--yes")
         self.assertEqual(applied.code, 0, applied)
         self.assertRegex(applied.stderr, r"warning: .* lacks disk space: it would receive about \d+ MiB")
 

@@ -50,7 +50,7 @@ class OnlyReplica(RottingTest):
         wait_status(self.cluster, "it needs nothing more", lambda now: now["converged"] and not now["advice"])
         self.assertEqual(self.found("default"), KEYS)
         self.assertIn(self.found("single"), range(1, KEYS))
-        said(self.cluster, "cluster", "restore", self.backup)
+        said(self.cluster, "cluster", "restore", self.backup, "--yes")
         self.assertEqual(self.found("single"), KEYS)
         self.assertEqual(len(glob.glob(store(self.sick, "store.kept-*/CURRENT"))), 1)
         self.cluster.create_keyspace("later", n=1)  # it votes on layouts again
@@ -114,10 +114,10 @@ class OnlyReplica(RottingTest):
         self.sick.start()
         self.assertIn("single", self.sick.wait_logged("bring them back from a backup"))
         wait_status(self.cluster, "it advises accepting the loss", lambda now: advised(now) == ["accept-loss"])
-        said(self.cluster, "cluster", "accept-loss", "--yes")
+        said(self.cluster, "cluster", "accept-loss", "--yes", nodes=[self.sick])
         wait_status(self.cluster, "it needs nothing more", lambda now: now["converged"] and not now["advice"])
         self.assertLess(self.found("single"), KEYS)
-        said(self.cluster, "cluster", "restore", self.backup)
+        said(self.cluster, "cluster", "restore", self.backup, "--yes")
         self.assertEqual(self.found("single"), KEYS)
 
 

@@ -220,7 +220,7 @@ class KeyspacesOnTheCommandLine(ClusterTest):
         self.assert_exit(3, self.cluster.cli("get", "k2"))
         self.assertIn("carts", json.dumps(self.cli_json("keyspace", "list")))
         self.cli_json("keyspace", "set", "carts", "--w", "quorum")
-        self.assert_exit(0, self.cluster.cli("keyspace", "drop", "carts"))
+        self.assert_exit(0, self.cluster.cli("keyspace", "drop", "carts", "--yes"))
         for node in self.nodes:
             wait_until("it is gone", lambda node=node: "carts" not in {k.name for k in node.topology().keyspaces})
         self.assert_exit(2, self.cluster.cli("-k", "carts", "get", "k2"), "carts")

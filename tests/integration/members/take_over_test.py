@@ -59,7 +59,7 @@ class TakeOver(unittest.TestCase):
         self.assertIn("from before a take-over", gyre(cluster, "cluster", "backup", "before").stderr)
         said(cluster, "cluster", "backup", "after")
         delete_keys(kept, [b"k-1"])
-        self.assertEqual(json.loads(said(cluster, "-o", "json", "cluster", "restore", "before"))["written"], 1)
+        self.assertEqual(json.loads(said(cluster, "-o", "json", "cluster", "restore", "before", "--yes"))["written"], 1)
 
         # The kept node loses its disk. Its saved identity has the former id, and its seeds are the lost nodes.
         kept.kill()

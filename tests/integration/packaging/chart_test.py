@@ -215,7 +215,7 @@ class Commands(unittest.TestCase):
         objects = render(tls={"enabled": False}, region="east", settings={
             "storage": {"scrub_interval_ms": 86400000, "blob_files": True, "memory": "40%"},
             "security": {"permissions": ["a b read", "c d write"]}})
-        self.stub("gyred", f"exec {GYRED} --print-config")
+        self.stub("gyred", f"exec {GYRED} --print-config --security.ca=ca --security.certificate=node --security.key=key")
         command, variables = container_of(objects["StatefulSet/gyre"])["command"], variables_of(objects, "StatefulSet/gyre")
         result, _ = self.execute(command, variables)
         for line in ('machine = "host-1"', 'zone = "host-1"', 'region = "east"', "reset_after_removal = true", "bootstrap_expect = 3",

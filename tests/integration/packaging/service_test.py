@@ -91,7 +91,7 @@ class Service(unittest.TestCase):
                 self.assertEqual(older.code, 7, older)
 
     def test_a_log_that_nobody_reads_holds_nothing_up(self):
-        cluster = Cluster(1, {"security": {"permissions": [f"client{i} {'?' * 60} read" for i in range(2000)]}})  # a warning for each
+        cluster = SecuredCluster(1, permissions=[f"client{i} {'?' * 60} read" for i in range(2000)])  # a warning for each
         node = cluster.nodes[0]
         pipe = os.path.join(cluster.directory, "pipe")
         os.mkfifo(pipe)

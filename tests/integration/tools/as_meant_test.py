@@ -156,7 +156,7 @@ class CommandLine(Caller):
 
     def test_an_empty_source_gets_a_warning(self):
         self.cluster.create_keyspace("vacant", n=3)
-        for line, warning in (("export", "vacant has no keys"), ("import -", "has no rows"), ("put k -", "stdin is empty")):
+        for line, warning in (("export", "vacant has no keys"), ("import -", "has no rows")):
             self.assert_exit(0, self.cluster.cli("-k", "vacant", *line.split(), stdin=b""), warning)
 
     def assert_warns(self, warning, *words, stdin=b""):
@@ -178,9 +178,9 @@ class CommandLine(Caller):
             self.gyre("put", "bulk", "v")
             self.assert_warns(None, "delete", *flags, stdin=b"bulk\nbulk-absent\n")
 
-    def test_a_put_of_an_empty_file_gets_a_warning(self):
+    def test_an_empty_file_is_stored(self):
         with open(os.path.join(self.directory, "empty"), "wb") as file:
-            self.assert_warns(f"{file.name} is empty, so the value is empty", "put", "blank", "--file", file.name)
+            self.assert_warns(None, "put", "blank", "--file", file.name)
         self.assertEqual(self.nodes[0].values(b"blank"), [b""])
 
     def test_an_import_of_only_expired_rows_gets_a_warning(self):
@@ -190,12 +190,11 @@ class CommandLine(Caller):
         self.assertEqual(said, b"imported 0, failed 0, expired 1\n")
         self.assert_warns(None, "import", "-", stdin=expired + b'{"key":"present","value":"v"}\n')
 
-    def test_keyspace_set_without_a_setting_gets_a_warning(self):
-        self.assert_warns("no setting was given, so nothing changes; add --r, --w, --ttl, --strict or --sloppy",
-                          "keyspace", "set", "default")
+    def test_keyspace_set_needs_a_setting(self):
+        self.assert_exit(2, self.cluster.cli("keyspace", "set", "default"), "--r, --w, --ttl")
         self.assert_warns(None, "keyspace", "set", "default", "--sloppy")
 
-    def test_profiles_that_are_ignored_for_lack_of_home_get_a_warning(self):
+    def test_profiles_are_not_ignored_for_lack_of_home(self):
         # In a private mount namespace, the account's home is our directory. An empty script connects to nothing.
         passwd = os.path.join(self.directory, "passwd")
         with open(passwd, "w", encoding="utf-8") as file:
@@ -204,16 +203,16 @@ class CommandLine(Caller):
         if run([*inside, "true"]).code != 0:
             self.skipTest("there are no user namespaces here")
 
-        def stderr(*words, **environment):
+        def stderr(*words, code=0, **environment):
             result = run([*inside, GYRE, *words], environment={"PATH": os.environ["PATH"], **environment})
-            self.assert_exit(0, result)
+            self.assert_exit(code, result)
             return result.stderr
 
         endpoints = self.cluster.endpoints()
         self.assertEqual(stderr("shell"), "")
         stderr("profile", "add", "prod", "--endpoints", endpoints, HOME=self.directory)
-        self.assertEqual(stderr("shell"), f"gyre: warning: HOME is not set, so the profiles in {self.directory}"
-                                          "/.config/gyre/profiles.toml are ignored; set HOME, or give --endpoints\n")
+        self.assertIn(f"{self.directory}/.config/gyre/profiles.toml would be ignored; set HOME, or give --endpoints",
+                      stderr("shell", code=2))
         self.assertEqual([stderr("shell", HOME=self.directory), stderr("shell", GYRE_ENDPOINTS=endpoints),
                           stderr("shell", "--endpoints", endpoints), stderr("version")], [""] * 4)
 
@@ -271,7 +270,7 @@ class CommandLine(Caller):
         self.cluster.create_keyspace("asked", n=3)
         for answer, code in (("\n", 1), ("y\n", 0)):
             terminal = self.on_terminal("keyspace", "drop", "asked")
-            terminal.until('Drop keyspace "asked" and all keys in it? [y/N] ', seconds=10)
+            terminal.until('drop keyspace "asked" and all keys in it. Go ahead? [y/N] ', seconds=10)
             terminal.type(answer)
             self.assertEqual((terminal.read()[1], b"asked" in self.gyre("keyspace", "list")), (code, code == 1))
 

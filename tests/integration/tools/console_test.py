@@ -80,7 +80,8 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(node.metric('gyre_keyspace_calls_total{keyspace="default",operation="get"}'), 2000)
         self.browser.open(f"http://127.0.0.1:{node.http_port}/")
         self.names(QUIET)
-        self.inspect("quiet-keyspaces", "keyspaces", f"{MARKUP} default 20 KiB", "base64:/yBob3Q= default")
+        large = re.findall(r"[0-9a-f]{16}", cluster.cli("locate", MARKUP).stdout.decode())[0]
+        self.inspect("quiet-keyspaces", "keyspaces", f"token {large} default 20 KiB", "gyre console shows the names")
         self.browser.go("ring")
         self.browser.find("input")[0].send_keys("a+b &c")
         token = re.search(r"[0-9a-f]{16}", cluster.cli("locate", "a+b &c").stdout.decode())[0]

@@ -135,7 +135,8 @@ class Tables(ClusterTest):
         # Without a header, blank last cells are the same bytes as rows that end with a separator.
         if not table.has_header and "rows end with a separator" in result.stderr:
             kept = next(iter(stored.values()))
-            expected = {key: {name: cell for name, cell in value.items() if name in kept or cell.strip()} for key, value in expected.items()}
+            expected = {key: {name: cell for name, cell in value.items() if name in kept or cell.strip()}
+                        for key, value in expected.items()}
         self.assertEqual(stored, expected)
 
     def test_joined_tables_are_exact_or_refused(self):

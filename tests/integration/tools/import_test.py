@@ -53,7 +53,8 @@ class Import(Bulk):
         said = self.cluster.cli("import", "-", "--no-header", "--duplicates", "last", stdin=table)
         self.assert_exit(0, said, "part of the key: 1, first in line 2")
         self.assert_exit(0, said, "replace the earlier row: 1, first in line 3")
-        self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "--duplicates", "last", "-o", "json", stdin=table).stdout),
+        self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "--duplicates", "last", "-o", "json",
+                                                     stdin=table).stdout),
                          {"imported": 3, "failed": 0, "keys_with_spaces": 1, "repeated_keys": 1})
         for row, flags in ((b'{"key":"spaced ","value":"x"}', []), (b"key,value\nspaced ,eA==", ["--base64", "value"])):
             self.assert_exit(0, self.cluster.cli("import", "-", *flags, stdin=row + b"\n"), "part of the key: 1")
@@ -352,7 +353,7 @@ class ManyKeys(Bulk):
         for answer, code, left in (("\n", 1, {b"d3", b"d4"}), ("y\n", 0, set())):
             terminal = Terminal([*self.command, "delete", "--prefix", "d"], ENVIRONMENT)
             self.addCleanup(terminal.close)
-            terminal.until('Delete 2 keys of keyspace "default" that begin with "d"? [y/N] ')
+            terminal.until('delete 2 keys of keyspace "default" that begin with "d". Go ahead? [y/N] ')
             terminal.type(answer)
             self.assertEqual(terminal.read()[1], code)
             self.assertEqual(set(self.rows(b"d")), left)

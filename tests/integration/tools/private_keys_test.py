@@ -33,7 +33,7 @@ class PrivateKeys(unittest.TestCase):
         self.gateway = self.enterContext(Gateway(self.cluster, "--timeout", "300ms"))
         self.front = self.enterContext(Front(self.cluster))
         self.item = {"TableName": "shop", "Item": {"id": {"S": MARK}}}
-        Unsigned(self.front.port).must("CreateTable", **table("shop", ("id",)))
+        Unsigned(self.front.port).must("CreateTable", **table("shop", ("id",), id="S"))
 
     def make_hot_and_fill_its_partition(self):
         puts = [kv_pb2.PutRequest(keyspace="carts", key=KEY + b"%d" % i * (i % 2), value=b"v") for i in range(4000)]

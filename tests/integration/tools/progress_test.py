@@ -47,11 +47,11 @@ class Progress(ClusterTest):
 
     def test_an_error_stands_on_a_line_of_its_own(self):
         with open(self.file, "w", encoding="utf-8") as file:
-            file.write('nonsense\n{"key": "00000", "value": "v"}\n')
+            file.write('{"key": "00000", "value": "v"}\nnonsense\n')
         drawn, left, code = self.watched("import", self.file)
         self.assertEqual(code, 2)
         said = [text for text in [*drawn, left] if not text.startswith("[")]
-        self.assertEqual("".join(said), "gyre: line 1: is not a JSON object (IMPORT)\nimported 1, failed 1\n")
+        self.assertEqual("".join(said), "gyre: line 2: is not a JSON object (IMPORT)\nimported 1, failed 1\n")
 
     def test_repair(self):
         drawn, left, code = self.watched("cluster", "repair", "--wait")

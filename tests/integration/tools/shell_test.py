@@ -36,7 +36,7 @@ class Shell(ClusterTest):
         self.assert_exit(0, result)
         self.assertEqual(result.stdout, b"v\n")
         self.assert_exit(2, self.cluster.cli("shell", stdin=script.encode("utf-16")), "save it as UTF-8")
-        self.assert_exit(2, self.cluster.cli("shell", stdin=b"\x1f\x8b\x08"), "compressed by gzip")
+        self.assert_exit(2, self.cluster.cli("shell", stdin=b"\x1f\x8b\x08\0"), "not UTF-8 text")
         self.assert_exit(0, self.cluster.cli("shell", stdin="put straße x\n".encode("latin-1")), "line 1 is not UTF-8")
         self.assertEqual(self.cluster.cli("shell", stdin=b"put mac 1\rget mac\r").stdout, b"1\n")
 
@@ -69,7 +69,7 @@ class Shell(ClusterTest):
         rows, backup = (os.path.join(self.cluster.directory, name) for name in ("rows.jsonl", "backup"))
         create = "keyspace create exact --conflict linearizable"
         # In a linearizable keyspace, a put with a stale context fails.
-        changes = (f"import {rows}", f"cluster restore {backup} --only exact --overwrite", "delete --prefix job --yes",
+        changes = (f"import {rows}", f"cluster restore {backup} --only exact --overwrite --yes", "delete --prefix job --yes",
                    "delete job other", "keyspace drop exact --yes\n" + create)
         result = self.shell(create, "use exact", "put job saved", f"export {rows}", f"cluster backup {backup}", "put job new",
                             *(change + "\nput job new" for change in changes), "keyspace drop exact --yes")

@@ -19,7 +19,7 @@ ONE_DOWN = """\
 Degraded: 2 of 3 nodes are up. Every key has a quorum, but some have no replica to spare.
 
 Problem: node-3 is down.
-  node-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100% of the
+  node-1 cannot reach it. Writes acknowledged at their keyspace's current W are safe. 100.0% of the
   keys have 2 of 3 copies.
   Restart it, and it catches up automatically:
       deploy/local start 3 --dir DIR
@@ -27,12 +27,12 @@ Problem: node-3 is down.
       gyre cluster give-up node-3
 """
 TWO_DOWN = """\
-Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100% of the keys in keyspace
+Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum for 100.0% of the keys in keyspace
 "default".
 
 Problem: 2 nodes are down: node-2, node-3.
-  node-1 cannot reach them. Recent writes to 100% of the keys in keyspace "default" may exist only
-  on the down nodes, so keep their disks. 100% of the keys have 1 of 3 copies.
+  node-1 cannot reach them. Recent writes to 100.0% of the keys in keyspace "default" may exist only
+  on the down nodes, so keep their disks. 100.0% of the keys have 1 of 3 copies.
   Restart them, and they catch up automatically:
       deploy/local start 2 --dir DIR
       deploy/local start 3 --dir DIR
@@ -113,7 +113,7 @@ class Status(unittest.TestCase):
         removed = self.nodes[:1]
         plan = self.enterContext(tempfile.TemporaryDirectory()) + "/plan"
         self.assertEqual(self.cluster.cli("cluster", "plan", "--remove", "node-1", "--out", plan).code, 0)
-        applied = self.cluster.cli("-o", "json", "cluster", "apply", plan, "--wait", nodes=removed, seconds=120)
+        applied = self.cluster.cli("-o", "json", "cluster", "apply", plan, "--wait", "--yes", nodes=removed, seconds=120)
         self.assertEqual(applied.code, 0, applied)
         leavers = json.loads(applied.stdout)["leavers"]
         self.assertEqual([(each["name"], each["handed_over"]) for each in leavers], [("node-1", True)])

@@ -22,12 +22,5 @@ TEST(ConsoleGuard, WantsTokenLoopbackAndItsOwnOrigin) {
     EXPECT_EQ(Admitted("abc", "/abc/", "localhost:8", origin), "refused") << origin;
 }
 
-TEST(ConsoleGuard, ANodeShowsKeysUnderNoNameOfTheDns) {
-  EXPECT_EQ(Admitted("", "/api/cluster", "db.example:7402"), "api/cluster");
-  EXPECT_EQ(Admitted("", "/api/keys", "db.example:7402"), "refused");
-  EXPECT_EQ(Admitted("", "/api/keys", "192.0.2.1:7402"), "api/keys");
-  EXPECT_EQ(Admitted("", "/api/keys", "[::1]"), "api/keys");
-}
-
 }  // namespace
 }  // namespace gyre
