@@ -51,8 +51,9 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& l
   const bool is_url = location.starts_with("s3:") || location.find("://") < location.find('/');
   const size_t colon = location.find(':');
   const auto is_digit = [&](size_t at) { return at < location.size() && absl::ascii_isdigit(location[at]); };
-  const bool is_time =
-      is_digit(colon - 2) && is_digit(colon - 1) && is_digit(colon + 1);  // as in night-03:00
+  // As in night-03:00. A port has more digits, or is above 59.
+  const bool is_time = is_digit(colon - 2) && is_digit(colon - 1) && is_digit(colon + 1) &&
+                       is_digit(colon + 2) && !is_digit(colon + 3) && location[colon + 1] < '6';
   const bool names_host = colon < location.find('/') && !is_time;
   if (!is_url && (location == "-" || names_host)) {
     return absl::InvalidArgumentError(

@@ -157,7 +157,8 @@ void Backup(Session& session, const BackupFlags& flags) {
   warnings.insert(warnings.end(), pruned->warnings.begin(), pruned->warnings.end());
   if (!pruned->damage.ok()) warnings.emplace_back(pruned->damage.message());
   if (pruned->blocked)
-    warnings.emplace_back("damage prevents pruning from freeing space: run gyre backups check");
+    prune_status = absl::DataLossError(
+        "the backup is complete, but damage prevents pruning from freeing space: run gyre backups check");
   std::ranges::copy(backup::LifecycleWarnings(*store), std::back_inserter(warnings));
   for (const std::string& warning : store->warnings()) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);

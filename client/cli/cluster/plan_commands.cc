@@ -277,8 +277,12 @@ void Apply(Session& session, const std::string& path, bool wait, bool force, boo
   if (!text.ok()) return session.FailUsage(std::string(text.status().message()));
   const auto plan = PlanFromJson(*text);
   if (!plan.ok()) return session.FailUsage(path + ": " + std::string(plan.status().message()));
-  // The file may be hours old, and the disks fuller by now. If planning fails, so will Apply.
+  // The file may be hours old, and the disks fuller by now.
   const absl::StatusOr<ClusterPlan> current = session.Admin().Plan(plan->changes);
+  // Apply reports the errors that last. It must not pass unconfirmed after a brief one.
+  if (absl::IsUnavailable(current.status()) || absl::IsDeadlineExceeded(current.status()) ||
+      absl::IsResourceExhausted(current.status()) || absl::IsUnknown(current.status()))
+    return session.Fail(current.status(), Effect::kRead);
   if (current.ok() && !current->warnings.empty()) {
     if (session.terminal) session.ClusterStatus().IgnoreError();  // for the nodes' names
     for (const std::string& warning : current->warnings) session.Warn(warning);

@@ -36,19 +36,6 @@ absl::StatusOr<uint64_t> SkipToContent(TextInput& input, const RowForm& form) {
   }
 }
 
-// Objects that each have their own line are read by lines, because then a damaged one costs only that line.
-RowsOr JsonFrom(TextInput& input, const RowForm& form, std::string_view first, uint64_t number) {
-  const int objects = ObjectsIn(first);
-  bool by_lines = objects == 1;
-  // If the first object is the damaged one, the second line shows it. Within an object it would be indented.
-  if (objects == 0 && first.starts_with('{')) {
-    const absl::StatusOr<std::string_view> second = input.PeekLine(first.size(), TextInput::kLineBytesMax);
-    if (!second.ok()) return second.status();
-    by_lines = second->starts_with('{') && CheckJson(*second).ok();
-  }
-  return JsonRows(input, form, by_lines ? JsonLayout::kLines : JsonLayout::kObjects, number);
-}
-
 RowsOr TableFrom(TextInput& input, RowForm form, uint64_t number) {
   const absl::StatusOr<TableStart> start = TableStart::Peek(input, number, form);
   if (!start.ok()) return start.status();
@@ -69,8 +56,9 @@ RowsOr Rows::Of(TextInput& input, const RowForm& form) {
   if (!number.ok()) return number.status();
   const std::string_view first = *input.PeekLine(0, TextInput::kLineBytesMax);  // It is in memory already.
   if (first.empty()) return JsonRows(input, form, JsonLayout::kLines, *number);
-  if (form.HasHeader() && BeginsJson(first)) return JsonFrom(input, form, first, *number);
-  return TableFrom(input, form, *number);
+  if (!form.HasHeader() || !BeginsJson(first)) return TableFrom(input, form, *number);
+  // Objects that each have their own line are read by lines, because then a damaged one costs only that line.
+  return JsonRows(input, form, ObjectsIn(first) == 1 ? JsonLayout::kLines : JsonLayout::kObjects, *number);
 }
 
 }  // namespace gyre::cli

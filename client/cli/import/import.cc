@@ -73,9 +73,10 @@ const absl::StatusOr<ClusterClock>& Import::AskClock() {
 }
 
 void Import::Add(Row row, bool again) {
-  const bool expires = row.status.ok() && std::ranges::any_of(row.values, [](const RowValue& value) {
-                         return value.expires_at_ms.value_or(0) != 0;
-                       });
+  const bool expires =
+      row.status.ok() && !row.replaces_row && std::ranges::any_of(row.values, [](const RowValue& value) {
+        return value.expires_at_ms.value_or(0) != 0;
+      });
   const absl::Status judged = expires ? AskClock().status() : absl::OkStatus();
   if (expires && judged.ok()) expired_ += DropExpired(row, clock_->NowMs());
   const auto work = std::make_shared<Work>();

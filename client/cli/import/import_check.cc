@@ -51,6 +51,7 @@ void ImportRemarks::Check(Row& row) {
     if (!keys_forgotten_) values_.emplace(key, HashOf(row.values));
   } else if (last_wins_ || earlier->second == HashOf(row.values)) {
     repeated_.Add(row.line);
+    row.replaces_row = last_wins_;
   } else {
     row.status = absl::InvalidArgumentError(
         "repeats the key of an earlier row, with another value; choose a unique key with --key-template, or "

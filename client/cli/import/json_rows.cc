@@ -40,7 +40,7 @@ absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember
 
 absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members,
                                                    const RowForm& form) {
-  const auto member = std::ranges::find(members, "expires_at", &JsonMember::name);
+  const auto member = std::ranges::find_if(members, IsExpiry, &JsonMember::name);
   if (member == members.end() || form.no_expiry) return std::nullopt;
   return ExpiryOf({member->name, member->value, /*is_json=*/true});
 }

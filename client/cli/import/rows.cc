@@ -42,9 +42,7 @@ std::string JsonOf(const Field& field) {
 
 absl::Status TakeExpiry(std::span<const Field> fields, const RowForm& form, const KeyTemplate& key,
                         Row& row) {
-  const auto field = std::ranges::find_if(fields, [](const Field& each) {
-    return absl::EqualsIgnoreCase({each.name.data(), each.name.size()}, "expires_at");
-  });
+  const auto field = std::ranges::find_if(fields, IsExpiry, &Field::name);
   if (form.no_expiry || field == fields.end() || key.Has(field->name) || field->name == form.value)
     return absl::OkStatus();
   const absl::StatusOr<std::optional<uint64_t>> expiry = ExpiryOf(*field);
@@ -117,6 +115,10 @@ absl::Status RowForm::Check() const {
                     ": it is neither the key nor the value; name them with --key-field and --value-field");
   }
   return absl::OkStatus();
+}
+
+bool IsExpiry(std::string_view name) {
+  return absl::EqualsIgnoreCase({name.data(), name.size()}, "expires_at");
 }
 
 absl::StatusOr<std::optional<uint64_t>> ExpiryOf(const Field& field) {

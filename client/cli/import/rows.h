@@ -59,6 +59,7 @@ struct Row {
   std::string key = {};
   std::vector<RowValue> values = {};  // several: siblings
   bool key_has_spaces = false;        // at an end of one of its fields
+  bool replaces_row = false;          // It is written even if it has expired.
   absl::Status status = {};           // not OK: this row is wrong, and has neither key nor values
   // How `text` was read, of a wrong row.
   RowForm form = {};
@@ -95,7 +96,8 @@ struct Field {
 };
 // Gives `row` its key and its value. `key` is form.Key().
 absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, const KeyTemplate& key, Row& row);
-// The time in a field "expires_at", which may be empty or null.
+// The field "expires_at", in any case, and its time. It may be empty or null.
+bool IsExpiry(std::string_view name);
 absl::StatusOr<std::optional<uint64_t>> ExpiryOf(const Field& field);
 
 // 1 if `line` begins with a whole JSON object, 2 if another object follows that, and otherwise 0.

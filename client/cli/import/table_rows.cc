@@ -76,33 +76,35 @@ class CellRows final : public Rows {
 
   // Why it is unknown what the row means, and where the next one begins; or nullptr.
   const char* DoubtAbout(const Row& row, const Record& record) {
-    if (!form_.escapes && LooksEscaped(row.text, record, header_.style.separator)) {
+    if (!form_.escapes && LooksEscaped(row.text, record, header_.style.separator))
       return "has a backslash that may be an escape. Import the file again: with --escapes if it is an "
-             "export of "
-             "PostgreSQL or MySQL, or with --no-escapes to keep backslashes";
-    }
+             "export of PostgreSQL or MySQL, or with --no-escapes to keep backslashes";
+    if (!is_tsv()) return nullptr;
     // An export would have doubled this backslash, so the file is none.
-    if (!form_.escapes && is_tsv() && absl::StrContains(row.text, '\\')) form_.escapes = false;
-    if (is_tsv() && record.lines > 1 && !form_.quotes && header_.style.quotes && record.valid() &&
-        ArePlainRows(row.text, header_.style, header_.names.size())) {
-      return "begins a quoted cell whose lines could also be rows. Import the file again: with --quotes if "
-             "it quotes "
-             "its cells, or else with --no-quotes";
-    }
+    if (!form_.escapes && absl::StrContains(row.text, '\\')) form_.escapes = false;
+    if (form_.quotes || !header_.style.quotes || !record.valid()) return nullptr;
+    has_bare_quote_ = has_bare_quote_ || record.has_bare_quote;  // A program that quotes writes none.
+    if ((has_bare_quote_ && (row.text.starts_with('"') || absl::StrContains(row.text, "\t\""))) ||
+        (record.lines > 1 && ArePlainRows(row.text, header_.style, header_.names.size())))
+      return "has quotes that may be part of its cells. Import the file again with --quotes or --no-quotes";
     return nullptr;
   }
 
   // A row of data may hold one column's name by chance, but hardly two. With --columns, it must hold all.
+  // The name of the key's column suffices elsewhere in the row, because the keys below it would be wrong.
   bool IsHeader(const Cells& cells) const {
     absl::flat_hash_set<std::string> found;
-    for (const std::string& cell : cells) {
-      if (names_.empty() || cell.size() > longest_name_ + 2) continue;  // It may have a space at each end.
-      std::string name(Trimmed(cell));
-      absl::AsciiStrToLower(&name);
-      if (names_.contains(name)) found.insert(std::move(name));
+    for (size_t i = 0; i < cells.size() && !names_.empty(); ++i) {
+      if (cells[i].size() > longest_name_ + 2) continue;  // It may have a space at each end.
+      const std::string name = absl::AsciiStrToLower(std::string(Trimmed(cells[i])));
+      if (!names_.contains(name)) continue;
+      const std::string& key = key_.parts.front().field;
+      if (form_.HasHeader() && absl::EqualsIgnoreCase(name, key) &&
+          (i >= header_.names.size() || header_.names[i] != key))
+        return true;
+      found.insert(name);
     }
-    return !found.empty() &&
-           found.size() >= (form_.HasHeader() ? std::min<size_t>(2, names_.size()) : names_.size());
+    return found.size() >= std::max<size_t>(2, form_.HasHeader() ? 0 : names_.size());
   }
 
   absl::Status SecondHeader(const Row& row) const {
@@ -177,7 +179,8 @@ class CellRows final : public Rows {
   Skipped skipped_;
   absl::flat_hash_set<std::string> names_;  // of the header, in lower case; empty if it cannot come again
   size_t longest_name_ = 0;
-  std::vector<Field> fields_;  // of the current row
+  bool has_bare_quote_ = false;  // in some row so far
+  std::vector<Field> fields_;    // of the current row
 };
 
 }  // namespace

@@ -99,8 +99,10 @@ TEST_F(RowsTest, QuotedCellsHoldAnything) {
 }
 
 TEST_F(RowsTest, PlainTsvHasNoQuoting) {
-  EXPECT_THAT(Read("key\tvalue\na\t5\" disk\nb\t{\"x\":\"\"}\nc\t\"1\n\"\"2\"\n"),
+  EXPECT_THAT(Read("key\tvalue\na\t5\" disk\nb\t{\"x\":\"\"}\nc\t\"1\n\"\"2\"\n", {.quotes = true}),
               ElementsAre("a=5\" disk", "b={\"x\":\"\"}", "c=1\n\"2"));
+  EXPECT_THAT(Read("key\tvalue\na\t{\"x\":1}\nb\t\"hello\"\n"),
+              ElementsAre("a={\"x\":1}", HasSubstr("--no-quotes")));
 }
 
 TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
@@ -112,12 +114,11 @@ TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
   EXPECT_THAT(Read(unquoted), ElementsAre(HasSubstr("use --no-quotes"), HasSubstr("use --no-quotes")));
   EXPECT_THAT(Read(unquoted, {.quotes = false}), ElementsAre("a=\"Hello\" she said", "b=\"open", "c=24"));
   const char* const either = "key\tvalue\na\t\"one\nx\ty\"\n";
-  EXPECT_THAT(Read(either),
-              ElementsAre(HasSubstr("line 2 begins a quoted cell whose lines could also be rows")));
+  EXPECT_THAT(Read(either), ElementsAre(HasSubstr("line 2 has quotes that may be part of its cells")));
   EXPECT_THAT(Read(either, {.quotes = true}), ElementsAre("a=one\nx\ty"));
   EXPECT_THAT(Read(either, {.quotes = false}), ElementsAre("a=\"one", "x=y\""));
   EXPECT_THAT(Read(std::string("{\"key\":\"a\",\"value\":\"1\n") + kLines),
-              ElementsAre(HasSubstr("1: is not JSON"), "a=x", "b=y z"));
+              ElementsAre(HasSubstr("line 1 begins an object that does not end")));
   EXPECT_THAT(Read(Gzip("key,value\na,x\n") + std::string(600'000, '\0') + Gzip("b,y z\n") + '\0'), kClean);
   EXPECT_THAT(Read(Gzip(kTable) + "rest"), ElementsAre(HasSubstr("followed by something else")));
 }
@@ -139,6 +140,7 @@ TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
   EXPECT_THAT(Read("id,name,city\nname,id,town\n",
                    {.key = "id", .value = "name", .skip_lines = 1, .columns = {"id", "name", "city"}}),
               ElementsAre("name=id"));
+  EXPECT_EQ(Read("id,name\n1,a\ntown,id\nb,2\n", {.key = "id"}).back().substr(0, 18), "line 3 is a header");
   EXPECT_THAT(Read("a,1\nkey,value\nz,3\n"), ElementsAre(HasSubstr("say --skip-lines 1")));
   EXPECT_THAT(Read("a;tea;2,5;box\nb;salt;0,9\nc;egg;0,3\n", {.no_header = true}),
               ElementsAre(HasSubstr("--separator says which")));

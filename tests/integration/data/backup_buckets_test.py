@@ -143,7 +143,8 @@ class Buckets(ClusterTest):
 
     def test_a_scheme_of_another_tool_is_refused(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        for location, code, warns in (("b2:shop", 1, True), ("gs:bucket/shop", 1, True), ("./b2:shop", 0, False), ("at-03:00", 0, False)):
+        for location, code, warns in (("b2:shop", 1, True), ("gs:bucket/shop", 1, True), ("./b2:shop", 0, False), ("at-03:00", 0, False),
+                                      ("nas01:9000/shop", 1, True)):
             result = run(["env", "-C", folder, GYRE, "--endpoints", self.cluster.endpoints(), "cluster", "backup", location])
             self.assertEqual((min(result.code, 1), "s3://BUCKET/PREFIX" in result.stderr), (code, warns), result)
 

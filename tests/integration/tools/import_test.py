@@ -86,6 +86,9 @@ class Import(Bulk):
         self.assert_exit(0, self.cluster.cli("import", "-", stdin=b"key,value\nu1,a\nu1,a\n"))
         self.assert_exit(2, self.cluster.cli("import", "-", stdin=b"key,value\nu2,a\nu2,b\n"), "line 3: repeats the key")
         self.assertEqual(self.rows(b"u"), {b"u1": [b"a"], b"u2": [b"a"]})
+        revoked = b"key,value,expires_at\nu3,live,\nu3,revoked,1000000000000\n"
+        self.assert_exit(0, self.cluster.cli("import", "-", "--duplicates", "last", stdin=revoked))
+        self.assertEqual(self.nodes[0].values(b"u3"), [])
         many = b"key,value\n" + b"".join(b"%d,v\n" % i for i in range(900_001))
         self.assert_exit(0, self.cluster.cli("import", "-", "--dry-run", stdin=many, seconds=60), "only the first 900,000 keys")
 
