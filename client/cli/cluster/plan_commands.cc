@@ -281,7 +281,7 @@ void Apply(Session& session, const std::string& path, bool wait, bool force, boo
   const absl::StatusOr<ClusterPlan> current = session.Admin().Plan(plan->changes);
   // Apply reports the errors that last. It must not pass unconfirmed after a brief one.
   if (absl::IsUnavailable(current.status()) || absl::IsDeadlineExceeded(current.status()) ||
-      absl::IsResourceExhausted(current.status()) || absl::IsUnknown(current.status()))
+      absl::IsResourceExhausted(current.status()))
     return session.Fail(current.status(), Effect::kRead);
   if (current.ok() && !current->warnings.empty()) {
     if (session.terminal) session.ClusterStatus().IgnoreError();  // for the nodes' names

@@ -120,7 +120,9 @@ class Buckets(ClusterTest):
         self.assertEqual(repository.backup(self.cluster)["added_bytes"], 0)
         for days, words in ((RULE_DAYS - 0.5, "will break generations 1 to 2"), (3 * RULE_DAYS, "archived objects of generations 1 to 3")):
             bucket.set_ahead(days * DAY)
-            self.assertIn(words, " ".join(repository.backup(self.cluster)["warnings"]))
+            taken = repository.run("backup", cluster=self.cluster)
+            self.assertEqual(taken.code, int(days > RULE_DAYS), taken)  # Archived objects block the prune.
+            self.assertIn(words, taken.stdout.decode())
             bucket.set_ahead((days + 1) * DAY)
             self.assertEqual(repository.restore(self.cluster)["keys"], 10)
         self.assertIn("restore-object", repository.run("restore", "--generation", 1, cluster=self.cluster).stderr)

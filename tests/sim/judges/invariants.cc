@@ -2,6 +2,7 @@
 #include "tests/sim/judges/invariants.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "server/core/layout/replica_set.h"
 #include "server/core/replica/restored.h"
@@ -159,6 +160,8 @@ void Invariants::Acknowledged(const Event& event, const WriteResult& result, uin
     for (const Dot& dot : dots_of_[event.value]) {
       if (context->Covers(dot)) dots.push_back(dot);
     }
+    // If a later write has replaced the put, its retry returns the client's own context.
+    if (dots.size() == 1) std::ranges::copy(dots_of_[event.value], std::back_inserter(dots));
   }
   const auto holds = [&](SimNode* node, const Dot& dot) {
     const auto covers = [&](const std::string& key) { return Decode(node->Durable(key)).seen.Covers(dot); };
