@@ -105,8 +105,9 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    exchange_.SumsReply(turn, from, op, reply);
                  },
                  [&](peer::CompareRows& asked) {
-                   // What is wanted of it would be more to write.
-                   if (replica_.disk_is_behind()) {
+                   // What is wanted of it would be more to write. But a stalled disk may never catch up, and
+                   // a node that recovers from it sends no rows.
+                   if (replica_.disk_is_behind() && !turn.conditions.IsStalled(turn.self)) {
                      return turn.Send(from, op,
                                       peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
                    }

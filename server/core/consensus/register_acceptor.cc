@@ -28,6 +28,8 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
   if (!replica_.state().CanAcceptWrite(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
+  // This node's own rounds succeed without its disk. If that hangs, their rows would fill the memory.
+  if (asked.record != nullptr && replica_.disk_is_overloaded()) return absl::StatusCode::kResourceExhausted;
   return absl::StatusCode::kOk;
 }
 

@@ -130,10 +130,12 @@ void Coordinator::Tick(const Turn& turn) {
     Dispatch(*id, &CallOp::OnAlarm, turn);
     ReplyToEnded(turn);  // A call that fails over submits a command, which can end at once.
   }
-  env_.replace_gate.DropEnded([&](OpId id) { return ops_.Find(id) == nullptr; });
-  while (const std::optional<OpId> id = env_.replace_gate.TakeNext()) {
-    Dispatch(*id, &RegisterOp::PassGate, turn);
-    Dispatch(*id, &WriteOp::PassGate, turn);
+  for (ReplaceGate* const gate : {&env_.replace_gate, &env_.register_gate}) {
+    gate->DropEnded([&](OpId id) { return ops_.Find(id) == nullptr; });
+    while (const std::optional<OpId> id = gate->TakeNext()) {
+      Dispatch(*id, &RegisterOp::PassGate, turn);
+      Dispatch(*id, &WriteOp::PassGate, turn);
+    }
   }
   ReplyToEnded(turn);
 }

@@ -53,7 +53,7 @@ class Coordinator {
 
   void Tick(const Turn& turn);
   std::optional<Micros> next_deadline() const {
-    if (env_.replace_gate.has_next()) return Micros{0};
+    if (env_.replace_gate.has_next() || env_.register_gate.has_next()) return Micros{0};
     return Earlier(proposer_.next_deadline(), ops_.next_alarm());
   }
 

@@ -60,6 +60,7 @@ struct OpEnv {
   size_t answer_bytes = 0;                // Rows that gets and scans hold until they reply (HeldBytes).
   std::vector<OpId> awaiting_clock = {};  // Writes that cannot get a timestamp yet.
   ReplaceGate replace_gate{replica};
+  ReplaceGate register_gate{replica};
   ReadLatencies read_latencies = {};
   SilentPeers silent_peers = {};
   ReplicaRangesCache scan_ranges = {};

@@ -188,9 +188,9 @@ template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const Keyspa
 void RegisterOp::Start(const Turn& turn, RegisterCommand command) {
   if (command.kind != RegisterCommand::Kind::kGet &&
       RowBytes().value_or(SIZE_MAX) > command.value.size() + ReplaceGate::kFreeBytes) {
-    if (!env().replace_gate.is_open()) {
+    if (!env().register_gate.is_open()) {
       at_gate_ = std::make_unique<RegisterCommand>(std::move(command));
-      return env().replace_gate.Enqueue(id());
+      return env().register_gate.Enqueue(id());
     }
     Reserve(turn);
   }

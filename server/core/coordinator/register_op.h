@@ -34,7 +34,7 @@ class RegisterOp final : public CallOp {
   RegisterOp(OpId id, OpEnv& env, const Origin& origin, Request&& request)
       : CallOp(id, env, origin),
         request_(std::move(request)),
-        reservation_(env.replace_gate.NewReservation()) {}
+        reservation_(env.register_gate.NewReservation()) {}
 
   void PassGate(const Turn& turn);
   // This node's row has been read, so the reservation can be corrected.

@@ -4,6 +4,9 @@
 // it replaces in memory until the delete is durable. So such a write first reserves the size of that record.
 // If the reservations are too large, the write waits for its turn. Other writes do not count, or a steady
 // load on a slow disk would starve the very writes that free space.
+//
+// Linearizable writes have their own gate, whose reservations end with their calls. They need no sync of this
+// node, so a hung disk, which closes the gate of the other writes, must not hold them up.
 #pragma once
 
 #include <algorithm>

@@ -29,6 +29,7 @@ class Conditions {
   // While this is false, each disk is working and no node is slow.
   bool any_impaired() const { return impaired_ > 0; }
   Disk DiskOf(NodeId node) const { return Of(node).disk; }
+  bool IsStalled(NodeId node) const { return DiskOf(node) == Disk::kStalled; }
   // Whether the disk of `node` is full or failing, so that it accepts no new values.
   bool RefusesPuts(NodeId node) const { return RefusesPuts(DiskOf(node)); }
   bool AnyRefusesPuts() const;

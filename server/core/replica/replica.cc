@@ -31,9 +31,7 @@ ReadPurpose PurposeOf(OpId op, const peer::FetchRow& fetch) {
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
-  // The disk is too far behind. A hint or anti-entropy brings the record later.
-  if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
-    return absl::StatusCode::kResourceExhausted;
+  if (from != turn.self && disk_is_overloaded()) return absl::StatusCode::kResourceExhausted;
   RowKeyParts parts;
   if (!ParseRowKey(store.row_key, parts) || store.record == nullptr)
     return absl::StatusCode::kInvalidArgument;

@@ -154,6 +154,8 @@ class Replica {
   bool disk_is_behind() const {
     return bytes_on_the_way_ > kBytesOnTheWayMax || disputed_.size() > kDisputedMax / 8;
   }
+  // So much waits for the disk that further records are refused. A hint or anti-entropy brings them later.
+  bool disk_is_overloaded() const { return bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull; }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
   ExpectedHints& expected_hints() { return expected_hints_; }

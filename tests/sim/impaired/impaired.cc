@@ -15,7 +15,9 @@ Report PlayImpaired(const Options& options) {
   CalmCluster cluster(layout, options.seed, options.trace);
   World& world = cluster.world();
   cluster.Run(world.random().Between(Seconds(3), Seconds(15)));
-  (options.seed % 4 == 0 ? PlayExpiryBesideFullDisk : PlayCallsBesideImpairedNode)(cluster);
+  constexpr std::array kSituations = {PlayExpiryBesideFullDisk, PlayCallsBesideImpairedNode, PlayTwoFaults,
+                                      PlayCallsBesideImpairedNode};
+  kSituations[options.seed % kSituations.size()](cluster);
   return {world.violations(), world.counts(), world.now(), {}, world.digest(), world.verdicts()};
 }
 

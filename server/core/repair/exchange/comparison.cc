@@ -26,7 +26,8 @@ RangeComparison::RangeComparison(const Turn& turn, const Parts& parts, const Rep
       task_(task),
       expects_differences_(start.expects_differences),
       quick_(start.quick),
-      result_{.confirmed = !start.peer_fills},
+      only_takes_(Recovers() && !turn.conditions.CanStore(task.peer, /*is_delete=*/false)),
+      result_{.confirmed = !start.peer_fills, .withheld = only_takes_},
       frontier_(start.slices.begin(), start.slices.end()),
       suspects_(start.looked_twice, turn.spans_regions(), turn.IsFar(task.peer)),
       unequal_(task.range) {
@@ -36,6 +37,7 @@ RangeComparison::RangeComparison(const Turn& turn, const Parts& parts, const Rep
 
 void RangeComparison::Tick(const Turn& turn) {
   const auto is_due = [&](std::optional<Micros> at) { return at && turn.now.steady >= *at; };
+  if (by_rows_ && IsHeldUpByDisk(turn)) return Abandon();
   if (is_due(suspects_.look_at())) {
     LookAgain(turn);
   } else if (is_due(flow_.paused_until)) {
@@ -60,6 +62,7 @@ void RangeComparison::Continue(const Turn& turn) {
   while (!frontier_.empty() && MayAskSums(turn)) AskSums(turn);
   if (!by_rows_ && !requests_.empty()) return;
   if (!suspects_.leaves().empty()) {
+    if (IsHeldUpByDisk(turn)) return Abandon();
     // Nobody writes a range that this node gives away, so a second look would see the same.
     const bool looked = suspects_.looked_twice() || task_.give_only || expects_differences_;
     if (!looked || MustWaitWithRows(turn)) return LookLater(turn);
@@ -129,6 +132,10 @@ bool RangeComparison::Excludes(const Turn& turn, NodeId node) const {
 bool RangeComparison::MustWaitWithRows(const Turn& turn) const {
   if (quick_) return false;
   return Excludes(turn, task_.peer) || parts_.partner.Excludes(turn, task_.peer);
+}
+
+bool RangeComparison::IsHeldUpByDisk(const Turn& turn) const {
+  return turn.conditions.IsStalled(turn.self) || (!only_takes_ && turn.conditions.IsStalled(task_.peer));
 }
 
 // Whether it is for a range that a rebalance gives this node.

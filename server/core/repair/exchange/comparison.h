@@ -12,6 +12,10 @@
 //
 // If either node cannot read a row, its leaf is skipped, and the range stays unequal.
 //
+// Suppose that A refills, and C has a full or hung disk. A needs C's rows, but must not wait for C to store
+// any. So a recovery *only takes* from such a peer. Any other comparison ends when either disk stalls,
+// because a node runs one at a time, and would keep the recovery from its rows.
+//
 // Many requests are in flight, or a distant peer would cost a round trip for each leaf. The comparison waits
 // while the disk of either node is behind, so that the rows in flight stay bounded. Not thread-safe.
 #pragma once
@@ -153,6 +157,7 @@ class RangeComparison {
   bool MustWaitWithRows(const Turn& turn) const;
   // A quick comparison is small anyway.
   bool IsPaced(const Turn& turn) const { return !quick_ && turn.IsFar(task_.peer); }
+  bool IsHeldUpByDisk(const Turn& turn) const;
   bool Fetches() const;
   bool Recovers() const;
   void NoteProgress(const Turn& turn);
@@ -177,6 +182,7 @@ class RangeComparison {
   const RepairTask task_;
   const bool expects_differences_;
   const bool quick_;
+  const bool only_takes_;
   RepairResult result_;
   bool ended_ = false;
 

@@ -103,7 +103,9 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
                              .newer_than = newer_.than,
                              .quick = quick_};
   for (const Row& row : request->rows) {
-    asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
+    // Of two rows that differ, the newer is sent. So with a counter of 0, the peer always sends its own.
+    const uint64_t newest = only_takes_ ? 0 : NewestCounter(*row.record);
+    asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), newest});
   }
   if (quick_ && HashBytes(asked.rows) > kQuickPageBytesMax) return GiveUpAsTooLarge();
   parts_.counters.records_compared += asked.rows.size();
@@ -140,7 +142,9 @@ void RangeComparison::RowsReply(const Turn& turn, NodeId from, OpId op, const pe
   for (const std::string& wanted : reply.wanted) {
     row = std::find_if(row, rows.end(), [&](const Row& r) { return r.row_key == wanted; });
     if (row == rows.end()) return Abandon();
-    SendRow(turn, op, row->row_key, {row->record, cut});
+    // An old row that the peer lacks may have been deleted. The peer needs no disk to answer that.
+    if (!only_takes_ || OldestCounter(*row->record) <= reply.cut)
+      SendRow(turn, op, row->row_key, {row->record, cut});
   }
   auto own = rows.begin();
   for (const Row& theirs : reply.rows) {
@@ -199,6 +203,7 @@ void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& o
   }
   Store(turn, {.request = request, .to = turn.self, .lacked = lacked},
         {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
+  if (only_takes_) return;
   // This node may hold an older row that it has not read. It must not claim, under its cut, to hold none.
   if (newer_.than != 0 && own.record == nullptr) return;
   if (merged->verdict == Intake::kDisputed || SameRecord(merged->row, row.record)) return;

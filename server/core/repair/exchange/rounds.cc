@@ -142,7 +142,7 @@ void RepairRounds::Compared(const Turn& turn, const RepairTask& task, const Repa
   assert(compares());
   const RepairTask::Key key = task.key();
   if (result.abandoned) return NoteFailed(key);
-  if (!result.confirmed) proves_ = 0;
+  if (!result.confirmed || result.withheld) proves_ = 0;
   const bool differed_before = !compared_.insert(key).second && unequal_.contains(key);
   refill_.Compared(key, result, differed_before);
   if (result.equal) {

@@ -41,6 +41,7 @@ struct RepairResult {
   bool equal = false;                // The range was equal before any row moved.
   bool skipped = false;              // One of the two nodes cannot read some leaf.
   std::vector<KeySpan> unread = {};  // The peer's unreadable leaves, if a recovery needs them.
+  bool withheld = false;             // Only this node has got what it lacked. The peer could store nothing.
   bool too_large = false;            // A quick comparison was abandoned, and needs a thorough one.
 };
 

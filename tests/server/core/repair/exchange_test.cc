@@ -55,6 +55,9 @@ class Replicas {
     for (const auto& [id, side] : sides_) sent += exchange(id).counters().records_sent;
     return sent;
   }
+  void FillDisk(NodeId id) {
+    Step(id, StoreHealth{absl::ResourceExhaustedError("the disk is full"), StoreHealth::Takes::kDeletes});
+  }
   void DoubtSums(NodeId id, bool doubt) { sides_[id].in_doubt = doubt; }
   // As where a write is always in flight: the sums of `id` have a row that no page shows.
   void KeepInFlight(NodeId id, int key, uint32_t keyspace = 1) {
@@ -275,6 +278,19 @@ TEST(Exchange, AFillingReplicaIsSentEachRecordOnce) {
     EXPECT_FALSE(all.filling(filling)) << ToString(filling);
     for (const NodeId id : {kA, kB, kC}) EXPECT_EQ(all.exchange(id).unequal(), 0u) << ToString(filling);
   }
+}
+
+TEST(Exchange, ARefillNeedsNoSpaceOnItsSources) {
+  Replicas all({kA, kB, kC}, kA);
+  all.Put(kB, 1, RecordOf("missed", kB, 100));
+  all.Put(kB, 2, RecordOf("tea", kB, 100));
+  all.Put(kC, 2, RecordOf("milk", kC, 50));
+  all.FillDisk(kC);
+  all.Rounds(6);
+  EXPECT_FALSE(all.filling(kA));
+  EXPECT_EQ(all.rows(kA).size(), 2u);
+  EXPECT_EQ(DecodeRecord(*all.rows(kA).at(KeyOf(2, 1)))->versions.size(), 2u);
+  EXPECT_EQ(all.rows(kC).size(), 1u);
 }
 
 TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
