@@ -100,13 +100,13 @@ bool Call::MayRetryAfterFault(const absl::Status& status) {
 
 void Call::JudgeNodes(bool served) {
   if ((faults_.empty() && !history().is_trial) || history().statistics == nullptr) return;
-  OutlierDetector& outliers = history().statistics->outliers;
+  NodeHealth& health = history().statistics->health;
   const TimePoint now = connection_->Now();
-  if (!served) return faults_.Failed(AccessOf(request_), now, outliers);
+  if (!served) return faults_.Failed(AccessOf(request_), now, health);
   // Only the preferred node gets trials. Another one proves itself by serving a retry.
   if (!std::holds_alternative<DeleteRequest>(request_) && !history().was_slow)
-    outliers.Readmit(peer_, AccessOf(request_), now);
-  faults_.Served(peer_, AccessOf(request_), now, outliers);
+    health.Readmit(peer_, AccessOf(request_), now);
+  faults_.Served(peer_, AccessOf(request_), now, health);
 }
 
 // The attempt has missed its timestamp limit, and changed nothing. Its node responds, so it gets the next

@@ -154,7 +154,8 @@ absl::StatusOr<Client> Client::Connect(Options options) {
   std::shared_ptr<Connection> connection = MakeGrpcConnection({.endpoints = options.endpoints,
                                                                .connect_timeout = options.connect_timeout,
                                                                .credentials = *credentials,
-                                                               .region = options.region});
+                                                               .region = options.region,
+                                                               .observer = options.observer});
   return Client(std::move(connection), options);
 }
 

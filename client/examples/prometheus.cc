@@ -1,4 +1,5 @@
-// Counts a client's calls, and prints them in Prometheus' text format, as a page /metrics would.
+// Prints a client's calls, and the nodes that it avoids, in Prometheus' text format, as a page /metrics
+// would.
 #include <cstdio>
 #include <gyre/client.h>
 #include <map>
@@ -16,12 +17,20 @@ class Metrics : public gyre::Observer {
     ++calls_[labels].count;
     calls_[labels].seconds += std::chrono::duration<double>(call.time).count();
   }
+  void OnNode(const gyre::NodeEvent& event) override {
+    const std::lock_guard lock(mutex_);
+    avoided_[std::string(event.node)] = event.avoided_for;
+  }
   void Print() {
     const std::lock_guard lock(mutex_);
     std::printf("# TYPE gyre_client_call_seconds summary\n");
     for (const auto& [labels, calls] : calls_) {
       std::printf("gyre_client_call_seconds_count{%s} %lld\n", labels.c_str(), calls.count);
       std::printf("gyre_client_call_seconds_sum{%s} %.6f\n", labels.c_str(), calls.seconds);
+    }
+    for (const auto& [node, reason] : avoided_) {
+      if (!reason.empty())
+        std::printf("gyre_client_node_avoided{node=\"%s\",reason=\"%s\"} 1\n", node.c_str(), reason.c_str());
     }
   }
 
@@ -32,6 +41,7 @@ class Metrics : public gyre::Observer {
   };
   std::mutex mutex_;  // the client calls from several threads
   std::map<std::string, Calls> calls_;
+  std::map<std::string, std::string> avoided_;
 };
 
 }  // namespace

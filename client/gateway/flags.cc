@@ -9,6 +9,7 @@
 #include <array>
 #include <thread>
 
+#include "client/gateway/avoided_nodes.h"
 #include "client/gateway/strings.h"
 
 namespace gyre::gateway {
@@ -34,6 +35,7 @@ size_t CommonFlags::event_loops() const {
 Options CommonFlags::client_options() const {
   return {.endpoints = endpoints,
           .tls = cluster_tls.ca.empty() ? std::nullopt : std::optional(cluster_tls),
+          .observer = AvoidedNodes::Get(),
           .region = region};
 }
 

@@ -1,8 +1,9 @@
-// The metrics of the HTTP server and of the log.
+// The metrics of the HTTP server, of the log and of the SDK.
 #include "client/gateway/metrics_page.h"
 
 #include <prometheus/text_serializer.h>
 
+#include "client/gateway/avoided_nodes.h"
 #include "client/gateway/strings.h"
 #include "proto/support/queued_log.h"
 
@@ -28,6 +29,13 @@ void MetricsPage::AddServer(const HttpNumbers& http) {
       http.timed_out);
   Add("log_lines_dropped_total", "Lines of the log that were dropped, because stderr did not take them.",
       QueuedLog::Get()->dropped());
+  prometheus::MetricFamily avoided = {Join(prefix_, "node_avoided"),
+                                      "1 for each node whose calls go to other nodes, with the reason.",
+                                      prometheus::MetricType::Gauge,
+                                      {}};
+  for (const auto& [node, reason] : AvoidedNodes::Get()->Reasons())
+    avoided.metric.push_back({.label = {{"node", node}, {"reason", reason}}, .gauge = {1}});
+  families_.push_back(std::move(avoided));
 }
 
 std::string MetricsPage::Text() const { return prometheus::TextSerializer().Serialize(families_); }

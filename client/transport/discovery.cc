@@ -19,10 +19,6 @@ using Clock = std::chrono::steady_clock;
 
 constexpr milliseconds kRefreshPause{250};   // between two refreshes
 constexpr milliseconds kUnwellAgeMax{3000};  // of a topology that shows a node that is not up, or fetches
-constexpr milliseconds kAvoidFirst{1000};    // a node that failed, doubled with each further failure
-constexpr milliseconds kAvoidMax{8000};
-constexpr int kPausePerStall = 20;  // so long a node is left alone for each moment that it kept calls waiting
-constexpr size_t kEjectedSkippedMax = 4;  // for one attempt
 // If nodes show only older layouts for so long, the whole cluster was set back to an earlier copy.
 constexpr milliseconds kBehindMax{30'000};
 
@@ -55,7 +51,7 @@ Discovery::Discovery(const GrpcConnectionOptions& options, std::shared_ptr<Timer
                    .credentials = options.credentials},
       topology_age_max_(options.topology_age_max),
       book_(NameOfThisMachine()),
-      routes_(book_, options.endpoints, std::random_device()()),
+      routes_(book_, health(), options.endpoints, std::random_device()()),
       region_(options.region) {
   std::random_device device;
   std::seed_seq seed{device(), device(), device(), device(), device(), device(), device(), device()};
@@ -99,48 +95,19 @@ std::shared_ptr<Peer> Discovery::PeerOf(PeerId id) {
   return PeerAt(id);
 }
 
-std::optional<PeerId> Discovery::BestFor(const Request& request, std::span<const PeerId> avoid,
-                                         TimePoint now) {
-  const size_t in_flight = environment_.in_flight->load(std::memory_order_relaxed);
-  return routes_.ForCall(request, avoid, now, in_flight, [&](PeerId id) { return PeerAt(id)->load(now); });
-}
-
-// An ejected node keeps the call if the alternative is hung or unreachable, or if its trial is due.
-PeerId Discovery::UnlessEjected(PeerId best, const Request& request, std::span<const PeerId> avoid,
-                                TimePoint now) {
-  OutlierDetector& outliers = environment_.statistics->outliers;
-  const Access access = AccessOf(request);
-  if (!outliers.IsEjected(best, access, now)) return best;
-  std::vector<PeerId> skipped(avoid.begin(), avoid.end());
-  PeerId other = best;
-  do {
-    skipped.push_back(other);
-    const std::optional<PeerId> next = BestFor(request, skipped, now);
-    if (!next || book_.IsAvoided(*next, now) || skipped.size() > avoid.size() + kEjectedSkippedMax)
-      return best;
-    other = *next;
-  } while (outliers.IsEjected(other, access, now));
-  WriteConditions conditions;
-  if (const auto* const put = std::get_if<PutRequest>(&request)) {
-    conditions = keyspaces_->Of(put->keyspace);
-    conditions.cluster_ms = clocks().TimestampAt(now, 0);
-  }
-  const bool is_trial =
-      avoid.empty() && SuitsTrial(request, conditions) && outliers.BeginTrial(best, access, now);
-  return is_trial ? best : other;
-}
-
 std::optional<PeerId> Discovery::Pick(const Request& request, std::span<const PeerId> avoid) {
   std::unique_lock lock(mutex_);
   const TimePoint now = Clock::now();
-  std::optional<PeerId> peer = BestFor(request, avoid, now);
-  if (peer && environment_.statistics->outliers.any_ejected())
-    peer = UnlessEjected(*peer, request, avoid, now);
-  // A call that has given up waiting for one connection must not wait for another. Nor should any call wait
-  // for a node that has just failed, which is the best choice only if all members have.
-  const bool has_moved = !avoid.empty() && PeerAt(avoid.back())->IsProbing();
-  if (peer && (has_moved || book_.IsAvoided(*peer, now)) && !PeerAt(*peer)->HasSession())
-    peer = WorkingSession(avoid, now).value_or(*peer);
+  // A trial must be safe to repeat, which a put is only with the cluster's time. A delete proves too little,
+  // because a full disk still accepts it, and a scan may be slow on a healthy node.
+  const bool suits_trial = std::holds_alternative<GetRequest>(request) ||
+                           (std::holds_alternative<PutRequest>(request) && clocks().NodeTimeAt(now) != 0);
+  const CallTraits traits = {.access = AccessOf(request),
+                             .may_be_trial = suits_trial && avoid.empty(),
+                             .needs_session = !avoid.empty() && PeerAt(avoid.back())->IsProbing()};
+  const std::optional<PeerId> peer =
+      routes_.ForCall(request, traits, avoid, now, environment_.in_flight->load(std::memory_order_relaxed),
+                      [&](PeerId id) { return PeerAt(id)->load(now); });
   const bool stale =
       epoch_ != 0 && now - topology_at_ > (routes_.is_unsettled() ? kUnwellAgeMax : topology_age_max_);
   lock.unlock();
@@ -209,40 +176,20 @@ absl::Status Discovery::OnSources(PeerId peer, const std::string& region) {
   return absl::UnavailableError("node " + PeerOf(peer)->address() + " is no member of this client's region");
 }
 
-void Discovery::OnWell(PeerId peer) {
-  const std::lock_guard lock(mutex_);
-  book_.Avoid(peer, TimePoint());
-}
-
+// Without a layout, the call that met the trouble asks the next endpoint by itself.
 void Discovery::OnTrouble(PeerId peer, int failures) {
-  Avoid(peer, std::min(kAvoidMax, kAvoidFirst * (1 << std::min(failures - 1, 4))));
+  health().OnUnreachable(peer, failures, Clock::now());
+  if (epoch_ != 0) Refresh(std::nullopt);
 }
 
 void Discovery::OnStall(PeerId peer, TimePoint::duration silence) {
-  const TimePoint::duration pause = std::min<TimePoint::duration>(kAvoidMax, kPausePerStall * silence);
-  {
-    const std::lock_guard lock(mutex_);
-    book_[peer].stalled_until = Clock::now() + pause;
-  }
-  Avoid(peer, pause);
-}
-
-// A node that has stalled lately is the last choice, but it is still better than one that hangs.
-std::optional<PeerId> Discovery::WorkingSession(std::span<const PeerId> avoid, TimePoint now) const {
-  std::optional<PeerId> stalled;
-  for (const std::shared_ptr<Peer>& peer : peers_) {
-    const PeerId id = peer->id();
-    if (std::ranges::count(avoid, id) > 0 || !peer->HasSession()) continue;
-    if (!routes_.IsEndpoint(id) && !routes_.IsMember(id)) continue;
-    if (!book_.IsAvoided(id, now)) return id;
-    if (!stalled && now < book_[id].stalled_until) stalled = id;
-  }
-  return stalled;
+  health().OnHang(peer, silence, Clock::now());
+  if (epoch_ != 0) Refresh(std::nullopt);
 }
 
 bool Discovery::HasWorkingSession() {
   const std::lock_guard lock(mutex_);
-  return WorkingSession({}, Clock::now()).has_value();
+  return routes_.WithSession({}, Clock::now()).has_value();
 }
 
 void Discovery::ConnectToSeveral() {
@@ -258,7 +205,7 @@ void Discovery::PingOthers(PeerId silent, const std::function<void()>& answered)
   std::vector<std::shared_ptr<Peer>> others;
   std::unique_lock lock(mutex_);
   const TimePoint now = Clock::now();
-  const std::optional<PeerId> working = WorkingSession({&silent, 1}, now);
+  const std::optional<PeerId> working = routes_.WithSession({&silent, 1}, now);
   if (working) others.push_back(PeerAt(*working));
   // The working session may have gone silent at the same moment, so one more node is asked.
   for (const PeerId id : routes_.ForTopology(silent, now)) {
@@ -272,15 +219,6 @@ void Discovery::PingOthers(PeerId silent, const std::function<void()>& answered)
       answered();
     });
   }
-}
-
-void Discovery::Avoid(PeerId peer, TimePoint::duration pause) {
-  {
-    const std::lock_guard lock(mutex_);
-    book_.Avoid(peer, Clock::now() + pause);
-  }
-  // Without a layout, the call that met the trouble asks the next endpoint by itself.
-  if (epoch_ != 0) Refresh(std::nullopt);
 }
 
 // A member's old address may pass to a node of another cluster, which must not get this client's writes. But
@@ -375,7 +313,6 @@ std::vector<std::shared_ptr<Peer>> Discovery::Follow(const v1::Topology& topolog
   region_.Follow(topology);
   SetKeyspaces(KeyspaceKinds(topology));
   environment_.congestion->SetMembers(routes_.map().members.size());
-  environment_.statistics->outliers.SetMembers(routes_.map().members.size());
   // Across a cut link all near nodes look down. So the first of them that answers has to send its own view.
   layout_digest_ = RegionOrDefault(topology.region()) == region ? topology.layout_digest() : "";
   topology_at_ = Clock::now();

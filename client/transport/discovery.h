@@ -42,6 +42,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   // A node outside `tried` to ask for a watcher's sources.
   Informant ForSources(std::span<const PeerId> tried);
   NodeClocks& clocks() const { return *environment_.clocks; }
+  NodeHealth& health() const { return environment_.statistics->health; }
 
   // Asks the node for its topology, and learns from it. `done` gets OK if the node may get calls.
   void Probe(PeerId id, std::function<void(const absl::Status&, const v1::Topology&)> done);
@@ -53,7 +54,6 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   absl::Status OnSources(PeerId peer, const std::string& region) override;
   std::string LayoutDigest() override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override;
-  void OnWell(PeerId peer) override;
   void OnTrouble(PeerId peer, int failures) override;
   void OnStall(PeerId peer, TimePoint::duration silence) override;
   bool HasWorkingSession() override;
@@ -61,10 +61,8 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   void PingOthers(PeerId silent, const std::function<void()>& answered) override;
 
  private:
-  // REQUIRES, for these nine: mutex_ is held.
+  // REQUIRES, for these seven: mutex_ is held.
   const std::shared_ptr<Peer>& PeerAt(PeerId id);
-  std::optional<PeerId> BestFor(const Request& request, std::span<const PeerId> avoid, TimePoint now);
-  PeerId UnlessEjected(PeerId best, const Request& request, std::span<const PeerId> avoid, TimePoint now);
   bool MayReplaceCluster(PeerId stranger) const;
   bool ReplacesCluster(PeerId stranger) const;
   bool IsOutdated(const v1::Topology& topology);
@@ -72,9 +70,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   std::vector<std::shared_ptr<Peer>> Follow(const v1::Topology& topology);
   void SetKeyspaces(KeyspaceKinds keyspaces);
   bool IsUnwanted(PeerId peer) const;
-  std::optional<PeerId> WorkingSession(std::span<const PeerId> avoid, TimePoint now) const;
 
-  void Avoid(PeerId peer, TimePoint::duration pause);
   void RefreshLater(TimePoint time);
   // Asks the first of `asked`, and if that fails the next.
   void AskInTurn(std::vector<PeerId> asked);

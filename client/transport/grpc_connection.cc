@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/base/callbacks.h"
 #include "client/base/timer.h"
 #include "client/transport/discovery.h"
 #include "proto/poller_nudge.h"
@@ -21,7 +22,7 @@ constexpr milliseconds kEndBound{1000};  // waited for gRPC to let go of streams
 class GrpcConnection final : public Connection, public std::enable_shared_from_this<GrpcConnection> {
  public:
   explicit GrpcConnection(const GrpcConnectionOptions& options)
-      : discovery_(std::make_shared<Discovery>(options, timer_, running_)) {}
+      : observer_(options.observer), discovery_(std::make_shared<Discovery>(options, timer_, running_)) {}
 
   // A nudge may still be under way.
   ~GrpcConnection() override {
@@ -38,14 +39,16 @@ class GrpcConnection final : public Connection, public std::enable_shared_from_t
     if (!Cork::Active()) running_->Wait(kEndBound);
   }
 
-  // Until Shutdown. A watch needs it as much as a session does.
-  void KeepPollerAwake() {
+  // Until Shutdown, it keeps gRPC's poller awake, which a watch needs as much as a session does. It also
+  // tells the observer of the nodes' health, which changes with time as well as by events.
+  void RepeatChores() {
     timer_->RunAt(Clock::now() + PollerNudge::kEvery, [weak = weak_from_this()](Wake wake) {
       const std::shared_ptr<GrpcConnection> self = weak.lock();
       if (self == nullptr || wake == Wake::kStopped) return;
       self->running_->Enter();
       self->nudge_->Nudge([running = self->running_] { running->Leave(); });
-      self->KeepPollerAwake();
+      if (self->observer_ != nullptr) self->ReportHealth();
+      self->RepeatChores();
     });
   }
 
@@ -96,10 +99,17 @@ class GrpcConnection final : public Connection, public std::enable_shared_from_t
   std::string Region() override { return discovery_->Region(); }
 
  private:
+  void ReportHealth() {
+    for (const auto& [peer, reason] : discovery_->health().TakeChanges(Clock::now())) {
+      const std::string address = AddressOf(peer);
+      CallProgram(std::bind_front(&Observer::OnNode, observer_.get()), NodeEvent{address, reason});
+    }
+  }
   // Asks one node after the other. `failure`: of the last of those that were `tried`.
   void AskForSources(const ChangesRequest& request, std::vector<PeerId> tried, const absl::Status& failure,
                      const ChangesDone& done);
 
+  const std::shared_ptr<Observer> observer_;
   const std::shared_ptr<Timer> timer_ = std::make_shared<Timer>();
   const std::shared_ptr<Running> running_ = std::make_shared<Running>();
   std::unique_ptr<PollerNudge> nudge_ = std::make_unique<PollerNudge>();  // used on the timer's thread
@@ -137,7 +147,7 @@ void GrpcConnection::AskForSources(const ChangesRequest& request, std::vector<Pe
 
 std::shared_ptr<Connection> MakeGrpcConnection(const GrpcConnectionOptions& options) {
   auto connection = std::make_shared<GrpcConnection>(options);
-  connection->KeepPollerAwake();
+  connection->RepeatChores();
   return connection;
 }
 

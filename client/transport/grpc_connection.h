@@ -9,6 +9,7 @@
 
 #include "client/base/credentials.h"
 #include "gyre/connection.h"
+#include "gyre/observer.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -19,7 +20,8 @@ struct GrpcConnectionOptions {
   std::chrono::milliseconds topology_age_max{
       30000};  // an older topology is asked for again when a call needs it
   Credentials credentials;
-  std::string region = {};  // as in Options
+  std::string region = {};                  // as in Options
+  std::shared_ptr<Observer> observer = {};  // for OnNode
 };
 
 // Connects to nothing yet. REQUIRES: Shutdown is called before the last reference goes, and every exchange

@@ -63,7 +63,8 @@ class GrpcPageSender final : public PageSender {
 
   // The first replica differs from one token of the ring to the next, so all nodes share the work.
   std::future<absl::Status> Send(const std::string& keyspace, std::vector<Put> puts) override {
-    const std::optional<PeerId> peer = routing_->Pick(keyspace, puts.front().key, {}, {}, {});
+    const auto rank_of = [&](PeerId id) { return opinions_[id]; };
+    const std::optional<PeerId> peer = routing_->Pick(keyspace, puts.front().key, rank_of, {});
     return std::async(std::launch::async, CallPutPage, peer ? stubs_[*peer] : nullptr, keyspace,
                       std::move(puts), options_.timeout);
   }
@@ -87,6 +88,7 @@ class GrpcPageSender final : public PageSender {
     ClusterMap map = MapOf(topology, peer_of, options_.region.empty() ? topology.region() : options_.region);
     const absl::StatusOr<Ring> ring = RingOfAllRegions(topology);
     routing_ = Routing::Build(map.serving.value_or(map.routing));
+    opinions_ = map.opinions;
     if (!ring.ok() || !routing_.ok()) return;
     for (const v1::Keyspace& keyspace : topology.keyspaces()) {
       const std::string& name = keyspace.name();
@@ -99,6 +101,7 @@ class GrpcPageSender final : public PageSender {
   const Options options_;
   std::map<std::string, Placement> keyspaces_;  // those that take pages
   absl::StatusOr<Routing> routing_;
+  std::map<PeerId, Rank> opinions_;
   std::vector<std::shared_ptr<v1::Kv::Stub>> stubs_;  // by PeerId
 };
 

@@ -46,11 +46,10 @@ absl::Status Peer::Admit(size_t bytes, TimePoint now) const {
 
 void Peer::Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection::SendOptions options) {
   const size_t bytes = WireBytes(exchange->request());
-  OutlierDetector& outliers = environment_.statistics->outliers;
-  exchange->history().is_trial =
-      outliers.any_ejected() && outliers.TakeTrial(id_, AccessOf(exchange->request()));
   std::unique_lock lock(mutex_);
   const TimePoint now = Clock::now();
+  exchange->history().is_trial =
+      environment_.statistics->health.OnAttempt(id_, AccessOf(exchange->request()), now);
   if (absl::Status refusal = Admit(bytes, now); !refusal.ok()) {
     lock.unlock();
     return exchange->Done({.fate = Fate::kNotSent, .status = std::move(refusal), .reply = {}});
@@ -127,14 +126,12 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   std::vector<std::pair<std::shared_ptr<Exchange>, v1::SessionReply*>> answered;
   answered.reserve(static_cast<size_t>(replies.replies_size()));
   uint64_t epoch = 0;
-  Load before;
   std::vector<Outstanding::Entry> shed;
   bool more = false;
   {
     std::unique_lock lock(mutex_);
     const TimePoint now = Clock::now();
-    before = load(now);
-    if (replies.replies_size() > 0) environment_.pace->Add(before.silent);
+    if (replies.replies_size() > 0) environment_.pace->Add(now - heard_at_.load());
     if (replies.notice() == v1::SessionReplies::CLOSED) closed_stream_ = streams_;
     heard_at_ = now;
     session_.StreamAnswered();
@@ -157,7 +154,6 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
     if (replies.notice() != v1::SessionReplies::NONE) host->OnTrouble(id_, 1);
     host->OnEpoch(id_, epoch);
-    if (before.stalls()) host->OnStall(id_, before.silent);
   }
   for (auto& [exchange, reply] : answered) exchange->Done(FromWire(*reply));
   if (shed.empty()) return;
@@ -175,6 +171,7 @@ void Peer::OnBroken(uint64_t stream) {
     stream_ = nullptr;
     channel_->EndStream();
     session_.StreamBroken();
+    ReportSession();
     if (session_.is_closed()) return;
     // What is still queued was not sent: it waits for the next session.
     probe = !queue_.empty() && session_.BeginProbe(Clock::now());
@@ -277,10 +274,7 @@ void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology, Ti
   const std::shared_ptr<PeerHost> host = environment_.host.lock();
   absl::Status failure = status.ok() ? absl::OkStatus() : channel_->WhyNotReached(status);
   if (failure.ok() && host != nullptr) failure = host->OnTopology(id_, topology);
-  if (failure.ok()) {
-    if (host != nullptr) host->OnWell(id_);
-    return Open(asked_at);
-  }
+  if (failure.ok()) return Open(asked_at);
   std::vector<Outstanding::Entry> unsent;
   int failures = 0;
   {
@@ -307,12 +301,14 @@ void Peer::Open(TimePoint asked_at) {
           std::make_shared<SessionStream>(shared_from_this(), environment_.running, ++streams_);
       stub = &channel_->BeginStream();
     }
+    ReportSession();
     UnlockAndPlanTick(lock);
   }
   if (stream != nullptr) {
     stream->Start(*stub);  // without the lock, as gRPC may react at once
     const std::lock_guard lock(mutex_);
     if (stream_ == stream) session_.StreamStarted();  // unless it has broken already
+    ReportSession();
   }
   Flush();
 }
@@ -392,20 +388,26 @@ void Peer::Tick(TimePoint scheduled) {
   queue_.NoteTimedOut(decision.timed_out, now);
   const bool hung = decision.action == HangDetector::Action::kFailOver;
   if (hung) session_.Suspend();
-  // A node that has answered nothing since a call was sent is more than slow, even if it answers pings.
-  const bool silent = std::ranges::any_of(decision.timed_out, [&](const Outstanding::Entry& entry) {
-    return stream_ != nullptr && entry.stream == stream_->number() && heard_at <= entry.sent_at;
-  });
-  const bool keep_stream = outstanding_.sent_bytes() > 0;
+  // A node that has answered nothing since a call was sent is more than slow, even if it answers pings. But a
+  // call that had too little time only makes the session wait for a probe, and other calls do not suffer.
+  bool silent = false;
+  bool is_proven = hung;
+  for (const Outstanding::Entry& entry : decision.timed_out) {
+    if (stream_ == nullptr || entry.stream != stream_->number() || heard_at > entry.sent_at) continue;
+    silent = true;
+    is_proven |= !entry.history->is_excused;
+  }
+  const bool keep_stream = outstanding_.sent_bytes() > 0 || !is_proven;
   const std::shared_ptr<SessionStream> useless =
       silent && session_.CallUnanswered(now, keep_stream) ? stream_ : nullptr;
+  if (hung || silent) ReportSession();
   const bool probe = (hung || (silent && !queue_.empty())) && session_.BeginProbe(now);
   const bool has_room = queue_.Ready();
   UnlockAndPlanTick(lock);
 
   if (has_room) Cork::Defer(shared_from_this());
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
-    if (hung || silent) host->OnStall(id_, now - heard_at);
+    if (is_proven) host->OnStall(id_, now - heard_at);
     SendPings(*host, decision);
   }
   if (useless != nullptr) useless->Cancel();

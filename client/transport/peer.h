@@ -40,7 +40,6 @@ class PeerHost {
   virtual absl::Status OnSources(PeerId peer, const std::string& region) = 0;
   virtual std::string LayoutDigest() = 0;  // of the topology that it routes by; empty: none
   virtual void OnEpoch(PeerId peer, uint64_t layout_epoch) = 0;
-  virtual void OnWell(PeerId peer) = 0;
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
   // It owed answers and gave none for so long.
   virtual void OnStall(PeerId peer, TimePoint::duration silence) = 0;
@@ -111,7 +110,8 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void OnBroken(uint64_t stream) override;
   void OnEnded(uint64_t stream, const grpc::Status& why) override;
 
-  // REQUIRES, for these two: mutex_ is held.
+  // REQUIRES, for these three: mutex_ is held.
+  void ReportSession() { environment_.statistics->health.OnSession(id_, session_.is_open()); }
   absl::Status Admit(size_t bytes, TimePoint now) const;
   WriteConditions ConditionsOf(const Outstanding::Entry& entry, TimePoint now) const;
 

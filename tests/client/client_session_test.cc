@@ -360,41 +360,6 @@ TEST_F(Routed, AReplicaThatHangsIsLeftAlone) {
   }
 }
 
-// Or else all callers would wait for it each time that it stops to speak.
-TEST_F(Routed, AReplicaThatKeptManyWaitingIsLeftAloneForAWhile) {
-  std::atomic<int64_t> stall_ms = 0;
-  const FakeKv::Handler answer_late = [&](const v1::SessionBatch& batch, v1::SessionReplies& replies) {
-    absl::Notification never;
-    if (const int64_t ms = stall_ms.exchange(0)) never.WaitForNotificationWithTimeout(absl::Milliseconds(ms));
-    AnswerAll(batch, replies, "value");
-    return true;
-  };
-  FakeKv one(answer_late);
-  FakeKv other(answer_late);
-  v1::Topology topology = Halves(1, one.address(), other.address());
-  topology.mutable_keyspaces(0)->set_n(2);
-  one.SetTopology(topology);
-  other.SetTopology(topology);
-  Client client = ClientOf({one.address()});
-  const auto begun = std::chrono::steady_clock::now();
-  EXPECT_TRUE(client.Put("k", "v").ok());  // by any endpoint, which tells the topology
-  const size_t calls_of_one = one.batch_sizes().size();
-  EXPECT_TRUE(client.Put("k", "v").ok());
-  FakeKv& home = one.batch_sizes().size() > calls_of_one ? one : other;
-
-  constexpr int kCalls = 32;
-  // A silence is a stall only beyond four times the usual wait, which is long on a busy machine.
-  stall_ms = 300 + 4 * (std::chrono::steady_clock::now() - begun) / milliseconds(1);
-  absl::BlockingCounter done(kCalls);
-  for (int i = 0; i < kCalls; ++i) {
-    client.AsyncPut("k", "v", {}, [&](const absl::StatusOr<PutResult>&) { done.DecrementCount(); });
-  }
-  done.Wait();
-  const size_t batches = home.batch_sizes().size();
-  EXPECT_TRUE(client.Put("k", "v").ok());
-  EXPECT_EQ(home.batch_sizes().size(), batches);
-}
-
 TEST_F(Routed, WhenAReplicaGoesAwayTheNextOneIsAsked) {
   a.SetTopology(Halves(1, a.address(), b.address()));
   Client client = ClientOf({a.address()});

@@ -33,7 +33,8 @@ struct ClusterMapTest : testing::Test {
   static std::vector<PeerId> TriedBy(const Routing::Input& input) {
     const Routing routing = Routing::Build(input).value();
     std::vector<PeerId> tried;
-    while (const auto peer = routing.Pick("pair", "cart", {}, {}, tried)) tried.push_back(*peer);
+    const auto alike = [](PeerId) { return Rank::kHealthy; };
+    while (const auto peer = routing.Pick("pair", "cart", alike, tried)) tried.push_back(*peer);
     return tried;
   }
 };
@@ -58,13 +59,11 @@ TEST_F(ClusterMapTest, ANodeThatLeavesKeepsItsKeysWhileItAnswersTheirReads) {
   EXPECT_EQ(Tried(), (std::vector<PeerId>{2, 3, 1}));
 }
 
-TEST_F(ClusterMapTest, ANodeThatRefillsComesAfterHealthyOnesAndBeforeSuspectOnes) {
+TEST_F(ClusterMapTest, ANodeThatRefillsIsNotHealthyButNotAbsentEither) {
   topology.mutable_nodes(0)->mutable_facts()->set_filling(true);
-  EXPECT_EQ(Tried(), (std::vector<PeerId>{2, 3, 1}));
-  EXPECT_EQ(TriedBy(Map().routing), (std::vector<PeerId>{1, 2, 3})) << "for linearizable keyspaces";
-  EXPECT_TRUE(Map().absent.empty());
   topology.mutable_nodes(1)->set_state(v1::Node::SUSPECT);
-  EXPECT_EQ(Tried(), (std::vector<PeerId>{3, 1, 2}));
+  EXPECT_EQ(Map().opinions, (std::map<PeerId, Rank>{{1, Rank::kRefilling}, {2, Rank::kSuspect}}));
+  EXPECT_EQ(Map().absent, std::vector<PeerId>{2});
 }
 
 }  // namespace

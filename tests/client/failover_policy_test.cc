@@ -149,7 +149,7 @@ TEST_F(FailoverPolicyTest, DuringAnUpgradeNoLastWriteWinsDeleteLeaves) {
 TEST_F(FailoverPolicyTest, ATrialLeavesAfterAThirdOfItsTimeoutAndNeedsNoBudget) {
   ping_takes = 1ms;
   for (int i = 0; i < FailoverBudget::kInitialFailovers; ++i) ASSERT_TRUE(statistics.budget.Spend());
-  statistics.outliers.Eject(0, Access::kRead, OutlierDetector::Evidence::kServedElsewhere, now);
+  statistics.health.Eject(0, Access::kRead, NodeHealth::Evidence::kServedElsewhere, now);
   const CallPtr other = Send(GetRequest{});
   const auto trial = std::make_shared<FakeCall>();
   trial->asked = GetRequest{};
@@ -161,7 +161,7 @@ TEST_F(FailoverPolicyTest, ATrialLeavesAfterAThirdOfItsTimeoutAndNeedsNoBudget) 
 }
 
 TEST_F(FailoverPolicyTest, SlowGetsEjectTheNodeButSlowScansAndLargePutsDoNot) {
-  statistics.outliers.SetMembers(3);
+  statistics.health.OnTopology(3, {});
   const auto answer_slowly = [&](const Request& request, size_t bytes) {
     for (int i = 0; i < 7; ++i) {
       const CallPtr call = Send(request, 10s, bytes);
@@ -171,10 +171,10 @@ TEST_F(FailoverPolicyTest, SlowGetsEjectTheNodeButSlowScansAndLargePutsDoNot) {
   };
   answer_slowly(ScanRequest{}, 1);
   answer_slowly(PutRequest{}, 200'000);
-  EXPECT_FALSE(statistics.outliers.any_ejected());
+  EXPECT_TRUE(statistics.health.TakeChanges(now).empty());
   answer_slowly(GetRequest{}, 1);
-  EXPECT_TRUE(statistics.outliers.IsEjected(0, Access::kRead, now));
-  EXPECT_FALSE(statistics.outliers.IsEjected(0, Access::kWrite, now));
+  EXPECT_TRUE(statistics.health.IsEjected(0, Access::kRead, now));
+  EXPECT_FALSE(statistics.health.IsEjected(0, Access::kWrite, now));
 }
 
 TEST_F(FailoverPolicyTest, ASuccessOfTheSameKindExcusesATimeout) {
@@ -197,27 +197,60 @@ TEST_F(FailoverPolicyTest, SoDoesAShortWait) {
   EXPECT_FALSE(patient->history().is_excused);
 }
 
-TEST_F(FailoverPolicyTest, ANodeThatAnswersPingsGetsTheAttemptsTimeout) {
+TEST_F(FailoverPolicyTest, SoDoesATimeoutThatTheNodeReportsIfItsAnswersUsuallyTakeLonger) {
+  const auto is_excused = [&](milliseconds timeout, milliseconds failed_after) {
+    const CallPtr put = Send(PutRequest{}, timeout);
+    now += failed_after;
+    policy.Answered(calls.Take(put->id), /*succeeded=*/false, now);
+    return put->history().is_excused;
+  };
+  statistics.write_latency.RaiseTo(200ms);
+  EXPECT_TRUE(is_excused(150ms, 140ms));
+  EXPECT_FALSE(is_excused(150ms, 1ms)) << "an error that comes at once is no timeout";
+  EXPECT_FALSE(is_excused(500ms, 490ms));
+}
+
+TEST_F(FailoverPolicyTest, ANodeThatAnswersOnlyPingsGetsAThirdOfTheTimeout) {
   ping_takes = 1ms;
-  EXPECT_EQ(Stay(GetRequest{}), 480);
+  EXPECT_EQ(Stay(GetRequest{}), 160);
   EXPECT_EQ(Stay(GetRequest{}, 6s), 2000);
   EXPECT_EQ(Stay(DeleteRequest{.context = "seen"}, 6s), 2000);
 }
 
-TEST_F(FailoverPolicyTest, DistanceIsNoFailure) {
-  ping_takes = others_take = 200ms;
+TEST_F(FailoverPolicyTest, ACallStaysWhileItsNodeAnswersOthers) {
+  const CallPtr get = Send(GetRequest{});
+  for (int i = 0; i < 10; ++i) {
+    Run(25ms);
+    Answer(Send(GetRequest{}));
+  }
+  Run(230ms);
+  EXPECT_EQ(get->left_at_ms, 301);
+}
+
+TEST_F(FailoverPolicyTest, AfterATimeoutAtTheSecondNodeCallsStayWithTheirFirst) {
+  ping_takes = 1ms;
+  const CallPtr get = Send(GetRequest{});
+  Run(160ms);
+  SendAgain(get, 320ms);
+  Run(320ms);
   EXPECT_EQ(Stay(GetRequest{}), 480);
 }
 
-TEST_F(FailoverPolicyTest, TheOnlyNodeIsNeverLeftEarly) {
-  others_take = 1h;
+TEST_F(FailoverPolicyTest, DistanceIsNoFailure) {
+  ping_takes = others_take = 200ms;
+  policy.ProbeAnswered(now, 500ms);
   EXPECT_EQ(Stay(GetRequest{}), 480);
+}
+
+TEST_F(FailoverPolicyTest, TheOnlyNodeNeverCountsAsHung) {
+  others_take = 1h;
+  EXPECT_EQ(Stay(GetRequest{}, 6s), 2000);
 }
 
 TEST_F(FailoverPolicyTest, AfterAPauseOfTheClientTheOrderOfTheAnswersDoesNotMatter) {
-  ping_takes = 400ms;
-  others_take = 360ms;
-  EXPECT_EQ(Stay(GetRequest{}), 480);
+  ping_takes = 1600ms;
+  others_take = 1460ms;
+  EXPECT_EQ(Stay(GetRequest{}, 6s), 2000);
 }
 
 TEST_F(FailoverPolicyTest, ALargeValueGetsTimeForItsTransfer) {

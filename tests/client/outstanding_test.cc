@@ -58,17 +58,16 @@ TEST(Outstanding, SeveralCountTogether) {
   EXPECT_EQ(*all, 1u);
 }
 
-TEST(Outstanding, TheEarliestDeadlineAndWhatIsLate) {
+TEST(Outstanding, TakesOnlyTheChosenCalls) {
   Outstanding calls(std::make_shared<std::atomic<size_t>>(0));
-  EXPECT_EQ(calls.NextDeadline(), TimePoint::max());
   calls.Add(Entry(5));
   calls.Add(Entry(3));
-  EXPECT_EQ(calls.NextDeadline(), TimePoint(std::chrono::seconds(3)));
   const auto late = calls.TakeIf([](const Outstanding::Entry& entry) {
     return entry.options.deadline <= TimePoint(std::chrono::seconds(3));
   });
-  EXPECT_EQ(late.size(), 1u);
-  EXPECT_EQ(calls.NextDeadline(), TimePoint(std::chrono::seconds(5)));
+  ASSERT_EQ(late.size(), 1u);
+  EXPECT_EQ(late[0].options.deadline, TimePoint(std::chrono::seconds(3)));
+  EXPECT_EQ(calls.size(), 1u);
 }
 
 }  // namespace

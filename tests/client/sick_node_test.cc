@@ -1,5 +1,6 @@
 // The client beside a node that answers, but with errors.
 #include <absl/synchronization/mutex.h>
+#include <absl/synchronization/notification.h>
 #include <deque>
 #include <gtest/gtest.h>
 
@@ -47,8 +48,8 @@ struct SickNode : testing::Test {
       AddNode(topology, "000000000000000" + std::to_string(i + 1), nodes.back().address(), i);
     }
     for (FakeKv& node : nodes) node.SetTopology(topology);
-    Client client =
-        *Client::Connect({.endpoints = {nodes[0].address()}, .timeout = 1h, .connect_timeout = 1min});
+    Client client = *Client::Connect(
+        {.endpoints = {nodes[0].address()}, .timeout = 1h, .connect_timeout = 1min, .observer = observer});
     EXPECT_EQ(client.RulesOf("default").status(), absl::OkStatus());  // It learns the members.
     return client;
   }
@@ -80,6 +81,7 @@ struct SickNode : testing::Test {
     return last.put();
   }
 
+  std::shared_ptr<Observer> observer;
   absl::Mutex mutex;
   std::vector<size_t> order;
   std::vector<v1::SessionReply> errors;
@@ -97,6 +99,26 @@ TEST_F(SickNode, APutGetsPastAFullDiskAndLaterWritesAvoidIt) {
   EXPECT_FALSE(LastPut().retry());
   EXPECT_EQ(client.Delete("cart").status(), absl::OkStatus());
   EXPECT_EQ(Asked(), "1");
+}
+
+TEST_F(SickNode, TheObserverLearnsWhichNodeIsAvoidedAndWhy) {
+  struct FirstEvent : Observer {
+    void OnNode(const NodeEvent& event) override {
+      if (told.HasBeenNotified()) return;
+      text = std::string(event.node) + " " + std::string(event.avoided_for);
+      told.Notify();
+    }
+    std::string text;
+    absl::Notification told;
+  };
+  const auto first = std::make_shared<FirstEvent>();
+  observer = first;
+  Client client = Connect();
+  AnswerWith({Full()});
+  ASSERT_EQ(client.Put("cart", "milk").status(), absl::OkStatus());
+  ASSERT_TRUE(first->told.WaitForNotificationWithTimeout(absl::Minutes(1)));
+  const absl::MutexLock lock(&mutex);
+  EXPECT_EQ(first->text, nodes[order[0]].address() + " failing");
 }
 
 TEST_F(SickNode, ANodeThatHasRecoveredGetsItsCallsBack) {

@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct SlowAnswersTest : testing::Test {
-  SlowAnswersTest() { outliers.SetMembers(3); }
+  SlowAnswersTest() { health.OnTopology(3, {}); }
 
   void Answer(SlowAnswers& node, TimePoint::duration latency, TimePoint::duration after = 100ms) {
     now += after;
@@ -24,13 +24,13 @@ struct SlowAnswersTest : testing::Test {
     }
     return 0;
   }
-  bool IsEjected(PeerId node) { return outliers.IsEjected(node, Access::kWrite, now); }
+  bool IsEjected(PeerId node) { return health.IsEjected(node, Access::kWrite, now); }
 
   TimePoint now = TimePoint() + 1h;
   UsualLatency usual;
-  OutlierDetector outliers;
-  SlowAnswers a{0, Access::kWrite, usual, outliers};
-  SlowAnswers b{1, Access::kWrite, usual, outliers};
+  NodeHealth health;
+  SlowAnswers a{0, Access::kWrite, usual, health};
+  SlowAnswers b{1, Access::kWrite, usual, health};
 };
 
 TEST_F(SlowAnswersTest, ASecondOfSlowAnswersEjects) { EXPECT_EQ(AnswersUntilAIsEjected(51ms), 11); }
@@ -72,19 +72,19 @@ TEST_F(SlowAnswersTest, ADistantClientLeavesOneNodeOnce) {
   ASSERT_EQ(AnswersUntilAIsEjected(200ms), 11);
   Answer(b, 200ms);
   EXPECT_FALSE(usual.IsSlow(200ms));
-  outliers.Readmit(0, Access::kWrite, now);
+  health.Readmit(0, Access::kWrite, now);
   EXPECT_EQ(AnswersUntilAIsEjected(200ms), 0);
 }
 
 TEST_F(SlowAnswersTest, OverloadEjectsNobody) {
   for (int i = 0; i < 100; ++i) {
     Answer(i % 2 == 0 ? a : b, 200ms);
-    ASSERT_FALSE(outliers.any_ejected()) << i;
+    ASSERT_FALSE(IsEjected(0) || IsEjected(1)) << i;
   }
 }
 
 TEST_F(SlowAnswersTest, TwoSlowNodesDoNotExcuseEachOtherBesideAFastOne) {
-  SlowAnswers c{2, Access::kWrite, usual, outliers};
+  SlowAnswers c{2, Access::kWrite, usual, health};
   for (int i = 0; i < 5; ++i) {
     Answer(a, 200ms);
     Answer(b, 200ms);

@@ -24,6 +24,21 @@ struct CallEvent {
   std::string_view slow_request = {};
 };
 
+/// The client has begun or ceased to avoid a node, or avoids it for another reason. Calls go to an avoided
+/// node only if the others are no better. The views are valid until the observer returns.
+struct NodeEvent {
+  std::string_view node = {};  ///< HOST:PORT
+  /// Empty if the node is no longer avoided. Otherwise one of these:
+  ///
+  /// - "unreachable": its connection has failed.
+  /// - "hung": it has stopped answering.
+  /// - "failing": it fails reads or writes, for example because its disk is full.
+  /// - "slow": it answers far more slowly than the others.
+  /// - "down": the other nodes do not hear from it.
+  /// - "refilling": it has lost its store, and copies its rows.
+  std::string_view avoided_for = {};
+};
+
 /// Receives an event for each call of a client, and for each attempt. Give it to Options::observer.
 ///
 /// Each page of a scan is a call. So is each key of GetMany, and each read and write of Update and of a Lock.
@@ -37,6 +52,8 @@ class GYRE_EXPORT Observer {
   virtual void OnAttempt(const CallEvent& /*attempt*/) {}
   /// Called when a call ends, just before the program gets the result.
   virtual void OnCall(const CallEvent& /*call*/) {}
+  /// Called within half a second after a node's state has changed. A briefer change may go unreported.
+  virtual void OnNode(const NodeEvent& /*node*/) {}
 };
 
 }  // namespace sdk_v1

@@ -1,4 +1,4 @@
-// The addresses that a client has heard of, and how each has served it lately.
+// The addresses that a client has heard of.
 #pragma once
 
 #include <map>
@@ -7,6 +7,7 @@
 
 #include "client/transport/cluster/lineage.h"
 #include "client/transport/cluster/routing.h"
+#include "ring/rendezvous.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -16,30 +17,27 @@ class AddressBook {
  public:
   struct Entry {
     std::string address;
-    uint64_t rank = 0;            // For FavourAtHome.
+    uint64_t favour = 0;          // For FavourAtHome.
     Lineage::Origin origin = {};  // From the last topology that it sent.
-    TimePoint stalled_until = {};
   };
 
-  // Clients with the same `machine` rank the nodes alike.
+  // Clients with the same `machine` favour the same nodes.
   explicit AddressBook(std::string_view machine) : machine_(TokenOf(machine).value) {}
 
   // kNoPeer if there are too many.
-  PeerId Intern(const std::string& address);
+  PeerId Intern(const std::string& address) {
+    if (const auto known = ids_.find(address); known != ids_.end()) return known->second;
+    if (size() >= NodeHealth::kNodesMax) return kNoPeer;
+    entries_.push_back({address, PlaceInRound(TokenOf(address).value, machine_)});
+    return ids_[address] = static_cast<PeerId>(size() - 1);
+  }
   size_t size() const { return entries_.size(); }
   Entry& operator[](PeerId id) { return entries_[id]; }
   const Entry& operator[](PeerId id) const { return entries_[id]; }
 
-  // A time in the past ends the pause, but not that for a stall: a node is no faster because it can be
-  // reached.
-  void Avoid(PeerId id, TimePoint until);
-  bool IsAvoided(PeerId id, TimePoint now) const { return now < avoid_until_[id]; }
-  AvoidUntil health() const { return avoid_until_; }
-
  private:
   const uint64_t machine_;
   std::vector<Entry> entries_;
-  std::vector<TimePoint> avoid_until_;
   std::map<std::string, PeerId> ids_;
 };
 

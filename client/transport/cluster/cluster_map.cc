@@ -19,23 +19,22 @@ Member MemberOfNode(NodeId id, const v1::Node& wire) {
 std::optional<Routing::Input> ServingOf(const v1::Topology& topology, const Routing::Input& newest) {
   std::map<std::string, const v1::Node*> ring;  // by id
   for (const v1::Node& wire : topology.serving_ring()) ring[wire.id()] = &wire;
-  std::set<std::string> refilling;
-  for (const v1::Node& wire : topology.nodes()) {
-    if (wire.member() && wire.state() == v1::Node::UP && wire.facts().filling()) refilling.insert(wire.id());
-  }
-  if (ring.empty() && refilling.empty()) return std::nullopt;
-
+  if (ring.empty()) return std::nullopt;
   Routing::Input serving = newest;
   for (Routing::Node& node : serving.nodes) {
-    const std::string id = ToString(node.member.id);
-    if (refilling.contains(id)) node.state = Routing::State::kRefilling;
-    if (const auto placed = ring.find(id); placed != ring.end()) {
+    if (const auto placed = ring.find(ToString(node.member.id)); placed != ring.end()) {
       node.member = MemberOfNode(node.member.id, *placed->second);
-    } else if (!ring.empty()) {
+    } else {
       node.member.tokens.clear();  // it is joining
     }
   }
   return serving;
+}
+
+Rank OpinionOf(const v1::Node& wire) {
+  if (wire.state() == v1::Node::DOWN) return Rank::kDown;
+  if (wire.state() == v1::Node::SUSPECT) return Rank::kSuspect;
+  return wire.facts().filling() ? Rank::kRefilling : Rank::kHealthy;
 }
 
 size_t CopiesOfRegion(const v1::Keyspace& keyspace, std::string_view region) {
@@ -66,7 +65,6 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
                  std::string_view region) {
   region = RegionOrDefault(region);
   ClusterMap map;
-  map.routing.epoch = topology.layout_epoch();
   for (const v1::Keyspace& keyspace : topology.keyspaces()) {
     map.routing.replicas[keyspace.name()] = CopiesOfRegion(keyspace, region);
     if (const PartitionRule rule = {keyspace.partition_until(), keyspace.partition_bytes()})
@@ -78,13 +76,13 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
   for (const v1::Node& wire : NodesOfAllRegions(topology)) {
     NodeId id;
     if (!wire.member() || !ParseNodeId(wire.id(), id)) continue;
-    Routing::Node node{.member = MemberOfNode(id, wire), .peer = kNoPeer, .state = Routing::State::kUp};
-    if (wire.state() == v1::Node::SUSPECT) node.state = Routing::State::kSuspect;
-    if (wire.state() == v1::Node::DOWN) node.state = Routing::State::kDown;
-    const bool up = node.state == Routing::State::kUp;
+    Routing::Node node = {.member = MemberOfNode(id, wire)};
+    const Rank opinion = OpinionOf(wire);
+    const bool up = opinion < Rank::kSuspect;
     if (!wire.given_up() && !wire.address().empty()) node.peer = peer_of(wire.address());
     const bool is_near = RegionOrDefault(wire.region()) == region;
     if (node.peer != kNoPeer && is_near) map.members.push_back(node.peer);
+    if (node.peer != kNoPeer && is_near && opinion != Rank::kHealthy) map.opinions[node.peer] = opinion;
     if (node.peer != kNoPeer) (is_near ? map.by_node : map.distant)[id.value] = node.peer;
     if (node.peer != kNoPeer && !up) map.absent.push_back(node.peer);
     map.all_up = map.all_up && (up || wire.given_up());

@@ -18,8 +18,8 @@ inline namespace sdk_v1 {
 // The routings and `members` have only the nodes of one region.
 struct ClusterMap {
   Routing::Input routing;  // by the newest layout
-  // Only while some replicas are fetching their rows, in a rebalance or a refill: it prefers those that have
-  // them. Not for linearizable keyspaces, whose calls every node forwards to the first replica of `routing`.
+  // Only during a rebalance: the replicas that have the rows. Not for linearizable keyspaces, whose calls
+  // every node forwards to the first replica of `routing`.
   std::optional<Routing::Input> serving;
   std::set<std::string> read_by_one;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable;
@@ -27,6 +27,7 @@ struct ClusterMap {
   std::map<uint64_t, PeerId> by_node;  // the same, by their ids
   std::map<uint64_t, PeerId> distant;  // as `by_node`, for the other regions
   std::vector<PeerId> absent;          // those of all regions that are not up
+  std::map<PeerId, Rank> opinions;     // of the `members` that are not up, or refill
   bool all_up = true;                  // of the members that are not given up
 };
 

@@ -27,8 +27,9 @@ std::string_view KeyOf(const Request& request) {
 
 }  // namespace
 
-Routes::Routes(AddressBook& book, const std::vector<std::string>& endpoints, uint32_t seed)
-    : book_(book), random_(seed) {
+Routes::Routes(AddressBook& book, NodeHealth& health, const std::vector<std::string>& endpoints,
+               uint32_t seed)
+    : book_(book), health_(health), random_(seed) {
   for (const std::string& endpoint : endpoints) {
     if (const PeerId id = book_.Intern(endpoint); id != kNoPeer) endpoints_.push_back(id);
   }
@@ -46,6 +47,7 @@ bool Routes::Follow(const v1::Topology& topology, const std::string& region) {
   routing_ = routing.ok() ? std::optional(*std::move(routing)) : std::nullopt;
   serving_ = serving.ok() ? std::optional(*std::move(serving)) : std::nullopt;
   map_ = std::move(map);
+  health_.OnTopology(map_.members.size(), map_.opinions);
   // The first one is asked for the next topology. All clients together would overload a single member.
   std::ranges::shuffle(map_.members, random_);
   for (const PeerId endpoint :
@@ -72,32 +74,51 @@ bool Routes::AsksSeveral(const Request& request) const {
                 : !map_.read_by_one.contains(get->keyspace);
 }
 
-std::optional<PeerId> Routes::ForCall(const Request& request, std::span<const PeerId> avoid, TimePoint now,
-                                      size_t in_flight, absl::FunctionRef<Load(PeerId)> load_of) const {
-  std::optional<PeerId> peer;
+std::optional<PeerId> Routes::ForCall(const Request& request, CallTraits traits,
+                                      std::span<const PeerId> avoid, TimePoint now, size_t in_flight,
+                                      absl::FunctionRef<Load(PeerId)> load_of) const {
+  traits.is_linearizable = map_.linearizable.contains(KeyspaceNameOf(request));
+  const auto rank_of = [&](PeerId id) { return health_.RankOf(id, traits, now); };
+  std::optional<PeerId> member;
   if (routing_) {
     const bool gathers = AsksSeveral(request);
-    const bool first_coordinates = map_.linearizable.contains(KeyspaceNameOf(request));
     const auto score = [&](PeerId id) {
-      if (first_coordinates) return Alike(id);
+      if (traits.is_linearizable) return Alike(id);
       return gathers ? Favour(id, load_of(id), in_flight, now)
-                     : FavourAtHome(book_[id].rank, load_of(id), in_flight);
+                     : FavourAtHome(book_[id].favour, load_of(id), in_flight);
     };
-    const Routing& routing = serving_ && !first_coordinates ? *serving_ : *routing_;
-    peer = routing.Pick(KeyspaceNameOf(request), KeyOf(request), now, book_.health(), avoid, score);
+    const Routing& routing = serving_ && !traits.is_linearizable ? *serving_ : *routing_;
+    member = routing.Pick(KeyspaceNameOf(request), KeyOf(request), rank_of, avoid, score);
   }
   // A call gives up before it has tried all members.
-  if (!peer || avoid.size() >= kAsked) {
-    const std::optional<PeerId> endpoint = PickAny(endpoints_, now, book_.health(), avoid);
-    if (endpoint && (!peer || !book_.IsAvoided(*endpoint, now))) peer = endpoint;
+  if (member && avoid.size() < kAsked && rank_of(*member) < Rank::kUnconnected) return member;
+  const std::optional<PeerId> endpoint = PickAny(endpoints_, rank_of, avoid);
+  return !member || (endpoint && rank_of(*endpoint) < std::max(rank_of(*member), Rank::kStalled)) ? endpoint
+                                                                                                  : member;
+}
+
+std::optional<PeerId> Routes::WithSession(std::span<const PeerId> avoid, TimePoint now) const {
+  const auto rank_of = [&](PeerId id) { return health_.RankOf(id, {.needs_session = true}, now); };
+  for (const std::vector<PeerId>* const group : {&map_.members, &endpoints_}) {
+    const std::optional<PeerId> best = PickAny(*group, rank_of, avoid);
+    if (best && rank_of(*best) < Rank::kUnconnected) return best;
   }
-  return peer;
+  return std::nullopt;
+}
+
+std::optional<PeerId> Routes::AnyOf(std::span<const PeerId> group, std::span<const PeerId> avoid,
+                                    TimePoint now) const {
+  const auto rank_of = [&](PeerId id) {
+    const Rank rank = health_.RankOf(id, {}, now);
+    return rank < Rank::kStalled ? Rank::kHealthy : rank;
+  };
+  return PickAny(group, rank_of, avoid);
 }
 
 void Routes::AddSome(std::span<const PeerId> group, size_t count, TimePoint now,
                      std::vector<PeerId>& list) const {
   for (size_t i = 0; i < count; ++i) {
-    if (const std::optional<PeerId> id = PickAny(group, now, book_.health(), list)) list.push_back(*id);
+    if (const std::optional<PeerId> id = AnyOf(group, list, now)) list.push_back(*id);
   }
 }
 
@@ -110,10 +131,10 @@ std::vector<PeerId> Routes::ForTopology(std::optional<PeerId> first, TimePoint n
 }
 
 std::optional<PeerId> Routes::ForSources(std::span<const PeerId> tried, TimePoint now) const {
-  if (tried.empty() && last_reached_ && !book_.IsAvoided(*last_reached_, now)) return last_reached_;
-  const std::optional<PeerId> member =
-      tried.size() < kAsked ? PickAny(map_.members, now, book_.health(), tried) : std::nullopt;
-  return member ? member : PickAny(endpoints_, now, book_.health(), tried);
+  if (tried.empty() && last_reached_ && health_.RankOf(*last_reached_, {}, now) < Rank::kStalled)
+    return last_reached_;
+  const std::optional<PeerId> member = tried.size() < kAsked ? AnyOf(map_.members, tried, now) : std::nullopt;
+  return member ? member : AnyOf(endpoints_, tried, now);
 }
 
 std::vector<PeerId> Routes::RelaysTo(uint64_t node) const {

@@ -14,17 +14,20 @@ inline namespace sdk_v1 {
 // thread-safe.
 class Routes {
  public:
-  // `book` outlives it.
-  Routes(AddressBook& book, const std::vector<std::string>& endpoints, uint32_t seed);
+  // `book` and `health` outlive it.
+  Routes(AddressBook& book, NodeHealth& health, const std::vector<std::string>& endpoints, uint32_t seed);
 
   // False if the region's members make no ring. Then the routes stay as they are.
   bool Follow(const v1::Topology& topology, const std::string& region);
   // The node has sent a topology. If it may get no calls, the other endpoints go first from now on.
   void NoteAnswer(PeerId peer, bool is_admitted);
 
-  // As Connection::Pick.
-  std::optional<PeerId> ForCall(const Request& request, std::span<const PeerId> avoid, TimePoint now,
-                                size_t in_flight, absl::FunctionRef<Load(PeerId)> load_of) const;
+  // As Connection::Pick. It fills in `traits.is_linearizable`.
+  std::optional<PeerId> ForCall(const Request& request, CallTraits traits, std::span<const PeerId> avoid,
+                                TimePoint now, size_t in_flight,
+                                absl::FunctionRef<Load(PeerId)> load_of) const;
+  // The best node that has an open session, and is not unreachable.
+  std::optional<PeerId> WithSession(std::span<const PeerId> avoid, TimePoint now) const;
   // A few, in the order in which to ask them.
   std::vector<PeerId> ForTopology(std::optional<PeerId> first, TimePoint now) const;
   std::optional<PeerId> ForSources(std::span<const PeerId> tried, TimePoint now) const;
@@ -39,15 +42,19 @@ class Routes {
   bool IsEndpoint(PeerId peer) const { return std::ranges::count(endpoints_, peer) > 0; }
   bool IsMember(PeerId peer) const { return std::ranges::count(map_.members, peer) > 0; }
   // Whether some member is not up, or fetches rows.
-  bool is_unsettled() const { return !map_.all_up || serving_; }
+  bool is_unsettled() const { return !map_.all_up || serving_ || !map_.opinions.empty(); }
   std::optional<PeerId> last_reached() const { return last_reached_; }
 
  private:
   bool AsksSeveral(const Request& request) const;
+  // For a request that is no call: any node that answers will do, whatever the cluster or the calls say.
+  std::optional<PeerId> AnyOf(std::span<const PeerId> group, std::span<const PeerId> avoid,
+                              TimePoint now) const;
   // Appends nodes of `group` that are not in `list` yet, the healthy ones first.
   void AddSome(std::span<const PeerId> group, size_t count, TimePoint now, std::vector<PeerId>& list) const;
 
   AddressBook& book_;
+  NodeHealth& health_;
   std::minstd_rand random_;
   std::vector<PeerId> endpoints_;
   ClusterMap map_;  // Its two inputs have become the routings below.

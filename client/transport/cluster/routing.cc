@@ -2,6 +2,7 @@
 #include "client/transport/cluster/routing.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "ring/rendezvous.h"
@@ -13,19 +14,27 @@ namespace {
 constexpr size_t kReplicasDefault = 3;  // of a keyspace that this client has not heard of
 constexpr size_t kFew = 16;             // calls: not worth a second message, and no sign of a node that hangs
 
-bool Avoided(PeerId peer, std::span<const PeerId> avoid) {
-  return std::find(avoid.begin(), avoid.end(), peer) != avoid.end();
-}
+// The best node that it was shown, and of equals the first.
+struct Choice {
+  void Consider(PeerId other, Score score_of) {
+    if (other == kNoPeer || std::ranges::count(avoid, other) > 0) return;
+    const Rank other_rank = rank_of(other);
+    const size_t other_score = score_of(other);
+    if (peer && (other_rank > rank || (other_rank == rank && other_score <= score))) return;
+    std::tie(peer, rank, score) = std::tuple(other, other_rank, other_score);
+  }
+  bool is_healthy() const { return peer && rank == Rank::kHealthy; }
 
-bool FailedLately(PeerId peer, TimePoint now, AvoidUntil health) {
-  return peer < health.size() && now < health[peer];
-}
+  Ranking rank_of;
+  std::span<const PeerId> avoid;
+  std::optional<PeerId> peer = {};
+  Rank rank = Rank::kHealthy;
+  size_t score = 0;
+};
 
 }  // namespace
 
-bool Load::SilentFor(TimePoint::duration unnoticed) const {
-  return outstanding > kFew && silent > 4 * usually + unnoticed;
-}
+bool Load::hangs() const { return outstanding > kFew && silent > 4 * usually + std::chrono::milliseconds(5); }
 
 size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now) {
   constexpr std::chrono::milliseconds kMoment{10};
@@ -34,8 +43,8 @@ size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now) {
   return PlaceInRound(id, static_cast<uint64_t>(now.time_since_epoch() / kMoment)) | 2;
 }
 
-size_t FavourAtHome(uint64_t rank, const Load& load, size_t in_flight) {
-  return load.hangs() && load.outstanding > in_flight / 2 ? 0 : rank | 1;
+size_t FavourAtHome(uint64_t favour, const Load& load, size_t in_flight) {
+  return load.hangs() && load.outstanding > in_flight / 2 ? 0 : favour | 1;
 }
 
 absl::StatusOr<Routing> Routing::Build(Input input) {
@@ -45,59 +54,35 @@ absl::StatusOr<Routing> Routing::Build(Input input) {
   absl::StatusOr<Ring> ring = Ring::Build(std::move(members));
   if (!ring.ok()) return ring.status();
   Routing routing(*std::move(ring));
-  routing.epoch_ = input.epoch;
   routing.replicas_ = std::move(input.replicas);
   routing.partitions_ = std::move(input.partitions);
-  routing.hosts_.resize(routing.ring_.members().size());
-  for (const Node& node : input.nodes) {
-    routing.hosts_[static_cast<size_t>(routing.ring_.IndexOf(node.member.id))] = {node.peer, node.state};
-  }
+  routing.peers_.resize(routing.ring_.members().size());
+  for (const Node& node : input.nodes)
+    routing.peers_[static_cast<size_t>(routing.ring_.IndexOf(node.member.id))] = node.peer;
   return routing;
 }
 
-std::optional<PeerId> Routing::Pick(std::string_view keyspace, std::string_view key, TimePoint now,
-                                    AvoidUntil health, std::span<const PeerId> avoid, Score score) const {
+std::optional<PeerId> Routing::Pick(std::string_view keyspace, std::string_view key, Ranking rank_of,
+                                    std::span<const PeerId> avoid, Score score) const {
   const auto rule = partitions_.find(keyspace);
   const std::span<const MemberIndex> preferences =
       ring_.Preferences(rule == partitions_.end() ? TokenOf(key) : rule->second.TokenOf(key));
   const auto n = replicas_.find(keyspace);
   const size_t primaries = std::min(preferences.size(), n == replicas_.end() ? kReplicasDefault : n->second);
 
-  std::optional<PeerId> best;
-  int best_illness = 0;
-  size_t best_score = 0;
-  const auto consider = [&](const Host& host, Score score_of) {
-    if (host.peer == kNoPeer || Avoided(host.peer, avoid)) return;
-    const int illness = (FailedLately(host.peer, now, health) ? 4 : 0) + static_cast<int>(host.state);
-    const size_t points = score_of(host.peer);
-    if (best && (illness > best_illness || (illness == best_illness && points <= best_score))) return;
-    best = host.peer;
-    best_illness = illness;
-    best_score = points;
-  };
-  const auto found = [&] { return best && best_illness == 0; };
-  for (const MemberIndex index : preferences.first(primaries)) consider(hosts_[index], score);
-  for (const MemberIndex index : preferences.subspan(primaries)) {
-    if (found()) return best;
-    consider(hosts_[index], Alike);
-  }
-  // A preference list is cut short in a large ring; the ill nodes of it are worse than any other node.
-  for (const Host& host : hosts_) {
-    if (found()) return best;
-    consider(host, Alike);
-  }
-  return best;
+  Choice best = {rank_of, avoid};
+  for (const MemberIndex index : preferences.first(primaries)) best.Consider(peers_[index], score);
+  for (size_t i = primaries; i < preferences.size() && !best.is_healthy(); ++i)
+    best.Consider(peers_[preferences[i]], Alike);
+  // A preference list is cut short in a large ring.
+  for (size_t i = 0; i < peers_.size() && !best.is_healthy(); ++i) best.Consider(peers_[i], Alike);
+  return best.peer;
 }
 
-std::optional<PeerId> PickAny(std::span<const PeerId> peers, TimePoint now, AvoidUntil health,
-                              std::span<const PeerId> avoid) {
-  std::optional<PeerId> first;
-  for (const PeerId peer : peers) {
-    if (Avoided(peer, avoid)) continue;
-    if (!FailedLately(peer, now, health)) return peer;
-    if (!first) first = peer;
-  }
-  return first;
+std::optional<PeerId> PickAny(std::span<const PeerId> peers, Ranking rank_of, std::span<const PeerId> avoid) {
+  Choice best = {rank_of, avoid};
+  for (size_t i = 0; i < peers.size() && !best.is_healthy(); ++i) best.Consider(peers[i], Alike);
+  return best.peer;
 }
 
 }  // namespace sdk_v1

@@ -27,7 +27,7 @@ struct AttemptHistory {
   RetrySafety safety = RetrySafety::kUnsafe;
   uint64_t limit_ms = 0;
   TimePoint limit_at;       // When the cluster's time reaches `limit_ms`.
-  bool is_trial = false;    // See outlier_detector.h.
+  bool is_trial = false;    // See node_health.h.
   bool was_slow = false;    // It was a trial, and its answer was slow (slow_answers.h).
   bool is_excused = false;  // It has failed, but that says little about its node. See CallFaults::Add.
   ClientStatistics* statistics = nullptr;  // Of the gRPC connection, and valid as long as that is.

@@ -23,17 +23,17 @@ void CallFaults::Add(PeerId node, bool is_excused) {
     faults_.push_back({node, is_excused});
 }
 
-void CallFaults::Served(PeerId node, Access access, TimePoint now, OutlierDetector& outliers) const {
+void CallFaults::Served(PeerId node, Access access, TimePoint now, NodeHealth& health) const {
   for (const Fault& fault : faults_) {
     if (fault.node != node && !fault.is_excused)
-      outliers.Eject(fault.node, access, OutlierDetector::Evidence::kServedElsewhere, now);
+      health.Eject(fault.node, access, NodeHealth::Evidence::kServedElsewhere, now);
   }
 }
 
-void CallFaults::Failed(Access access, TimePoint now, OutlierDetector& outliers) const {
+void CallFaults::Failed(Access access, TimePoint now, NodeHealth& health) const {
   if (std::ranges::count(faults_, false, &Fault::is_excused) != 1) return;
   const PeerId node = std::ranges::find(faults_, false, &Fault::is_excused)->node;
-  outliers.Eject(node, access, OutlierDetector::Evidence::kFailedAlone, now);
+  health.Eject(node, access, NodeHealth::Evidence::kFailedAlone, now);
 }
 
 }  // namespace sdk_v1

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "client/transport/failover/outlier_detector.h"
+#include "client/transport/failover/node_health.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -27,8 +27,8 @@ class CallFaults {
   bool empty() const { return faults_.empty(); }
 
   // The call has ended with a result from `node`, or with an error.
-  void Served(PeerId node, Access access, TimePoint now, OutlierDetector& outliers) const;
-  void Failed(Access access, TimePoint now, OutlierDetector& outliers) const;
+  void Served(PeerId node, Access access, TimePoint now, NodeHealth& health) const;
+  void Failed(Access access, TimePoint now, NodeHealth& health) const;
 
  private:
   static constexpr size_t kNodesMax = 8;

@@ -1,5 +1,5 @@
 // What the failover policies of all nodes of one client share: the observed latency, the budget, and the
-// outliers.
+// nodes' health.
 //
 // Thread-safe, except that one of two simultaneous samples or earnings may be lost.
 #pragma once
@@ -8,7 +8,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "client/transport/failover/outlier_detector.h"
+#include "client/transport/failover/node_health.h"
 #include "gyre/connection.h"
 
 namespace gyre {
@@ -81,7 +81,7 @@ struct ClientStatistics {
   UsualLatency usual_read;
   UsualLatency usual_write;
   FailoverBudget budget;
-  OutlierDetector outliers;
+  NodeHealth health;
 };
 
 }  // namespace sdk_v1

@@ -18,16 +18,15 @@ milliseconds AttemptTimeoutOf(milliseconds timeout) {
   return std::min(timeout, std::max(milliseconds(1000), timeout / 3));
 }
 
-FailoverPolicy::Duration FailoverPolicy::LatencyOf(const Outstanding::Entry& call) const {
-  return (IsWriteRequest(call.exchange->request()) ? statistics_.write_latency : statistics_.read_latency)
-      .value();
+ObservedLatency& FailoverPolicy::LatencyOf(const Outstanding::Entry& call) const {
+  return IsWriteRequest(call.exchange->request()) ? statistics_.write_latency : statistics_.read_latency;
 }
 
 // The detector waits twice this long, so however slow the answers are, the retry gets over half of the time.
 FailoverPolicy::Duration FailoverPolicy::PingPatience(const Outstanding::Entry& call, TimePoint now) const {
   constexpr Duration kLeast = milliseconds(10);
   constexpr Duration kMostIfFast = milliseconds(125);
-  const Duration latency = LatencyOf(call);
+  const Duration latency = LatencyOf(call).value();
   const Duration time_left = call.last - now;
   return std::max({kLeast, std::min(time_left / 16, kMostIfFast), std::min(time_left / 6, latency)});
 }
@@ -97,11 +96,7 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
     history.limit_at = (has_floor ? std::max(now, history.floor_at) : now) + window;
   }
   SetTimeouts(call, now);
-  Queued(call.options.deadline);
-  if (history.is_trial) {
-    may_hold_trial_ = true;
-    Queued(EarlyFailoverAt(call));
-  }
+  Queued(std::min(call.options.deadline, EarlyFailoverAt(call, /*heard_at=*/{})));
   return bounds;
 }
 
@@ -109,11 +104,9 @@ void FailoverPolicy::Answered(const Outstanding::Entry& call, bool succeeded, Ti
   patience_.NoteAnswered(call);
   ++batch_.answers;
   const bool is_write = IsWriteRequest(call.exchange->request());
-  if (succeeded) {
-    NoteSuccess(call, is_write, now);
-  } else {
-    call.history->is_excused = HasServedSince(call);
-  }
+  if (succeeded) NoteSuccess(call, is_write, now);
+  // A node reports its own timeout a little before the deadline.
+  if (!succeeded) NoteFailure(call, /*ran_out_of_time=*/now - call.sent_at > call.last - now, now);
   // If a read is slow at its second node too, its answer is probably large, and had delayed the ping.
   if (!is_write && call.history->failed_over_early) statistics_.read_latency.RaiseTo(now - call.sent_at);
   Duration& slowest = is_write ? batch_.slowest_write : batch_.slowest_read;
@@ -130,15 +123,19 @@ void FailoverPolicy::NoteSuccess(const Outstanding::Entry& call, bool is_write, 
       call.history->is_trial && (is_write ? statistics_.usual_write : statistics_.usual_read).IsSlow(latency);
 }
 
-bool FailoverPolicy::HasServedSince(const Outstanding::Entry& call) const {
-  return (IsWriteRequest(call.exchange->request()) ? write_succeeded_at_ : read_succeeded_at_) > call.sent_at;
+// A healthy node also misses a timeout that is short beside its usual latency, or beside a slow sync.
+FailoverPolicy::Duration FailoverPolicy::FairWait(const Outstanding::Entry& call) const {
+  constexpr Duration kFairWaitMin = milliseconds(50);
+  return std::max(kFairWaitMin, 2 * LatencyOf(call).value()) + TransferTimeOf(call.bytes);
 }
 
-// A healthy node also misses a timeout that is short beside its usual latency, or beside a slow sync.
-void FailoverPolicy::NoteUnanswered(const Outstanding::Entry& call, TimePoint now) const {
-  constexpr Duration kFairWaitMin = milliseconds(50);
-  const Duration fair_wait = std::max(kFairWaitMin, 2 * LatencyOf(call)) + TransferTimeOf(call.bytes);
-  call.history->is_excused = now - call.sent_at < fair_wait || HasServedSince(call);
+void FailoverPolicy::NoteFailure(const Outstanding::Entry& call, bool ran_out_of_time, TimePoint now) {
+  const bool is_write = IsWriteRequest(call.exchange->request());
+  call.history->is_excused = (is_write ? write_succeeded_at_ : read_succeeded_at_) > call.sent_at ||
+                             (ran_out_of_time && now - call.sent_at < FairWait(call));
+  // Its second node is too slow as well. Later calls must wait longer, or each would waste its first attempt.
+  if (ran_out_of_time && call.history->failed_over_early && call.stream != 0)
+    LatencyOf(call).RaiseTo(now - call.sent_at);
 }
 
 void FailoverPolicy::BatchAnswered(TimePoint now) {
@@ -159,17 +156,23 @@ void FailoverPolicy::ProbeAnswered(TimePoint now, Duration took) {
   detector_.Restart(now);
 }
 
-TimePoint FailoverPolicy::EarlyFailoverAt(const Outstanding::Entry& call) const {
-  if (detector_.is_hung()) return call.early_at;
-  if (!call.history->is_trial) return TimePoint::max();
-  return std::max(call.early_at, call.added_at + Duration(call.options.time_allowed) / 3);
+// A node that has lost its peers answers pings, and keeps every call until its deadline. From a timeout of
+// three seconds on, the attempt's own timeout deals with that.
+TimePoint FailoverPolicy::EarlyFailoverAt(const Outstanding::Entry& call, TimePoint heard_at) const {
+  if (detector_.is_hung() || call.early_at == TimePoint::max()) return call.early_at;
+  const Duration third = Duration(call.options.time_allowed) / 3;
+  const TimePoint after_third = std::max(call.early_at, call.added_at + third);
+  if (call.history->is_trial) return after_third;
+  if (call.patience <= third) return TimePoint::max();
+  return std::max(after_third, std::max(heard_at, call.sent_at) + FairWait(call));
 }
 
-bool FailoverPolicy::FailsOverEarly(Outstanding::Entry& call, TimePoint now) {
-  if (now < EarlyFailoverAt(call)) return false;
+bool FailoverPolicy::FailsOverEarly(Outstanding::Entry& call, TimePoint now, TimePoint heard_at) {
+  if (now < EarlyFailoverAt(call, heard_at)) return false;
   call.early_at = TimePoint::max();  // Without a budget, it waits for the attempt's timeout.
-  call.history->failed_over_early = call.history->is_trial || statistics_.budget.Spend();
-  return call.history->failed_over_early;
+  if (!call.history->is_trial && !statistics_.budget.Spend()) return false;
+  NoteFailure(call, /*ran_out_of_time=*/true, now);
+  return call.history->failed_over_early = true;
 }
 
 FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at) {
@@ -183,19 +186,15 @@ FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at)
   decision.timed_out = calls_.TakeIf([&](Outstanding::Entry& call) {
     return call.options.deadline <= now && !patience_.Grant(call, heard_at, now);
   });
-  // Under overload some call expires at every moment, and searching for each would occupy a core.
-  const Duration pause = std::chrono::nanoseconds(500) * static_cast<int64_t>(calls_.size());
-  expire_at_ = std::max(calls_.NextDeadline(), now + pause);
-  for (const Outstanding::Entry& call : decision.timed_out) NoteUnanswered(call, now);
-  if (!detector_.is_hung() && !may_hold_trial_) return decision;
-  may_hold_trial_ = false;
+  for (const Outstanding::Entry& call : decision.timed_out) NoteFailure(call, /*ran_out_of_time=*/true, now);
+  TimePoint next = TimePoint::max();
   decision.failed_over = calls_.TakeIf([&](Outstanding::Entry& call) {
-    if (FailsOverEarly(call, now)) return true;
-    expire_at_ = std::min(expire_at_, EarlyFailoverAt(call));
-    may_hold_trial_ |= call.history->is_trial && call.early_at != TimePoint::max();
+    if (FailsOverEarly(call, now, heard_at)) return true;
+    next = std::min({next, call.options.deadline, EarlyFailoverAt(call, heard_at)});
     return false;
   });
-  for (const Outstanding::Entry& call : decision.failed_over) NoteUnanswered(call, now);
+  // Under overload some call expires at every moment, and searching for each would occupy a core.
+  expire_at_ = std::max(next, now + std::chrono::nanoseconds(500) * static_cast<int64_t>(calls_.size()));
   return decision;
 }
 

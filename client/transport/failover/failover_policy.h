@@ -1,8 +1,9 @@
 // Decides when the client stops waiting for one node. docs/design/failover.md explains the rules.
 //
 // A call leaves its node in one of three ways:
-//   - *Early*, if the node is hung (hang_detector.h), or if the call is a trial (outlier_detector.h) that has
-//     used a third of its time. That happens once for each call, and unless it is a trial, within a budget.
+//   - *Early*, if the node is hung (hang_detector.h). A call also leaves after a third of its time if it is
+//     a trial (node_health.h), or if the node has answered no call for much longer than usual. That happens
+//     once for each call, and unless it is a trial, within a budget.
 //   - At the attempt's timeout, unless the node is merely busy (patience.h).
 //   - At the call's deadline. That is the only way for a call that cannot be repeated (retry_safety.h).
 #pragma once
@@ -31,8 +32,8 @@ class FailoverPolicy {
   FailoverPolicy(PeerId node, Outstanding& calls, ClientStatistics& statistics)
       : calls_(calls),
         statistics_(statistics),
-        slow_reads_(node, Access::kRead, statistics.usual_read, statistics.outliers),
-        slow_writes_(node, Access::kWrite, statistics.usual_write, statistics.outliers) {}
+        slow_reads_(node, Access::kRead, statistics.usual_read, statistics.health),
+        slow_writes_(node, Access::kWrite, statistics.usual_write, statistics.health) {}
 
   // A call has been added whose attempt ends at `deadline`.
   void Queued(TimePoint deadline) { expire_at_ = std::min(expire_at_, deadline); }
@@ -62,15 +63,15 @@ class FailoverPolicy {
   TimePoint next_tick() const;
 
  private:
-  Duration LatencyOf(const Outstanding::Entry& call) const;
+  ObservedLatency& LatencyOf(const Outstanding::Entry& call) const;
   Duration PingPatience(const Outstanding::Entry& call, TimePoint now) const;
   Duration TimestampWindow(const Outstanding::Entry& call, TimePoint now) const;
   void SetTimeouts(Outstanding::Entry& call, TimePoint now) const;
-  TimePoint EarlyFailoverAt(const Outstanding::Entry& call) const;
-  bool FailsOverEarly(Outstanding::Entry& call, TimePoint now);
+  Duration FairWait(const Outstanding::Entry& call) const;
+  TimePoint EarlyFailoverAt(const Outstanding::Entry& call, TimePoint heard_at) const;
+  bool FailsOverEarly(Outstanding::Entry& call, TimePoint now, TimePoint heard_at);
   void NoteSuccess(const Outstanding::Entry& call, bool is_write, TimePoint now);
-  bool HasServedSince(const Outstanding::Entry& call) const;
-  void NoteUnanswered(const Outstanding::Entry& call, TimePoint now) const;
+  void NoteFailure(const Outstanding::Entry& call, bool ran_out_of_time, TimePoint now);
 
   Outstanding& calls_;
   ClientStatistics& statistics_;
@@ -79,7 +80,6 @@ class FailoverPolicy {
   SlowAnswers slow_reads_;
   SlowAnswers slow_writes_;
   TimePoint expire_at_ = TimePoint::max();  // No call leaves before.
-  bool may_hold_trial_ = false;  // If not, only a hang makes calls fail over early, and Tick saves a search.
   TimePoint read_succeeded_at_;
   TimePoint write_succeeded_at_;
   // The PingPatience of the last call that was sent, and the least since the last answer.

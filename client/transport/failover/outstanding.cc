@@ -39,14 +39,6 @@ Outstanding::Entry* Outstanding::Find(Id id) {
 
 Outstanding::Entry Outstanding::Take(Id id) { return Find(id) == nullptr ? Entry{} : Free(SlotOf(id)); }
 
-TimePoint Outstanding::NextDeadline() const {
-  TimePoint next = TimePoint::max();
-  for (const Slot& slot : slots_) {
-    if (slot.entry.exchange != nullptr) next = std::min(next, slot.entry.options.deadline);
-  }
-  return next;
-}
-
 size_t Outstanding::LargestSent() const {
   size_t largest = 0;
   for (const Slot& slot : slots_) {

@@ -57,8 +57,6 @@ class Outstanding {
     }
     return taken;
   }
-  // The earliest deadline, or TimePoint::max().
-  TimePoint NextDeadline() const;
   // The size in bytes of the largest request that was written.
   size_t LargestSent() const;
 

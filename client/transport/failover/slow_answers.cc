@@ -10,7 +10,7 @@ void SlowAnswers::BatchAnswered(TimePoint now) {
   const TimePoint::duration latency = std::exchange(fastest_, TimePoint::duration::max());
   if (latency == TimePoint::duration::max()) return;
   // The late answers of an ejected node must not become the usual latency.
-  if (outliers_.any_ejected() && outliers_.IsEjected(node_, access_, now)) return;
+  if (health_.IsEjected(node_, access_, now)) return;
   usual_.IsSlow(latency) ? NoteSlow(now) : NoteFast(latency, now);
 }
 
@@ -33,7 +33,7 @@ void SlowAnswers::NoteSlow(TimePoint now) {
   if (score_ < kScoreMin || now - slow_since_ < kLasting) return;
   score_ = 0;
   if (!others_were_slow_ || usual_.last_fast_at.load() > slow_since_)
-    outliers_.Eject(node_, access_, OutlierDetector::Evidence::kFailedAlone, now);
+    health_.Eject(node_, access_, NodeHealth::Evidence::kSlow, now);
   usual_.value = UsualLatency::kToBeLearned;
 }
 

@@ -1,7 +1,7 @@
 // Ejects a node that answers all calls, but far more slowly than usual.
 //
 // An answer is *slow* if it takes over 50 ms, and over ten times the client's usual latency. A node is
-// ejected (outlier_detector.h) when most of its answers have been slow for a second.
+// ejected (node_health.h) when most of its answers have been slow for a second.
 //
 // The cause may be the client's own link, or larger values. So the usual latency is then learned again, from
 // the node that gets the calls next. If that one is just as slow, the first node passes its trial. If other
@@ -22,8 +22,8 @@ class SlowAnswers {
   static constexpr int kScoreMin = 3;
 
   // The references must outlive it.
-  SlowAnswers(PeerId node, Access access, UsualLatency& usual, OutlierDetector& outliers)
-      : node_(node), access_(access), usual_(usual), outliers_(outliers) {}
+  SlowAnswers(PeerId node, Access access, UsualLatency& usual, NodeHealth& health)
+      : node_(node), access_(access), usual_(usual), health_(health) {}
 
   // For each successful get, put or delete of a batch of replies, and then once for the batch. Only the
   // fastest counts, because the others may have waited for another region or a contended key.
@@ -37,7 +37,7 @@ class SlowAnswers {
   const PeerId node_;
   const Access access_;
   UsualLatency& usual_;
-  OutlierDetector& outliers_;
+  NodeHealth& health_;
   TimePoint::duration fastest_ = TimePoint::duration::max();
   int score_ = 0;  // Slow batches minus fast ones, since `slow_since_`.
   TimePoint slow_since_;
