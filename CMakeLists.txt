@@ -91,7 +91,7 @@ if(GYRE_BUILD_DYNAMODB OR GYRE_BUILD_HTTP)
 endif()
 
 if(GYRE_BUILD_HTTP)
-  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::hash)
+  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::flat_hash_map absl::hash)
   gyre_program(gyre-http   client/http/main.cc NEEDS gyre_http_gateway gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_http_gateway gyre-http)
 endif()

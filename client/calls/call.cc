@@ -21,7 +21,8 @@ using std::chrono::milliseconds;
 
 absl::Status WrongFirstSentAt(uint64_t now_ms) {
   return absl::UnknownError(
-      "outcome unknown: the first_sent_at_ms of this put is too old or too new, so the nodes cannot tell "
+      "outcome unknown: the time of this write's first attempt (first_sent_at_ms) is too old or too new, so "
+      "the nodes cannot tell "
       "whether an earlier attempt took effect. The cluster's time is " +
       std::to_string(now_ms) + " ms; check this machine's clock");
 }
@@ -78,8 +79,13 @@ bool Call::IsExactWrite() const {
 
 // A node that loses the link to a write's coordinator answers UNKNOWN, and has no acknowledgements to report.
 bool Call::WasLostByForwarder(const AttemptResult& result) {
-  return absl::IsUnknown(result.status) && !AcknowledgementsOf(result.status) && first_attempt_ &&
-         !plan_.may_have_effect() && IsRepeatable(history().safety);
+  return absl::IsUnknown(result.status) && !AcknowledgementsOf(result.status) && !plan_.may_have_effect() &&
+         MayRepeatWrite();
+}
+
+// A write that another process has begun is safe to repeat only if the nodes can tell whether they forgot it.
+bool Call::MayRepeatWrite() {
+  return (first_attempt_ || (stamp_is_given_ && IsExactWrite())) && IsRepeatable(history().safety);
 }
 
 bool Call::IsAlmostOver() const { return deadline_ - connection_->Now() < settings_.timeout / 8; }
@@ -89,8 +95,7 @@ bool Call::IsAlmostOver() const { return deadline_ - connection_->Now() < settin
 bool Call::MayRetryAfterFault(const absl::Status& status) {
   ClientStatistics* const statistics = history().statistics;
   if (statistics == nullptr || retries_after_faults_ == kRetriesAfterFaultsMax) return false;
-  const bool is_safe = ReasonOf(status) == Reason::kDiskFull ||
-                       (absl::IsUnknown(status) && first_attempt_ && IsRepeatable(history().safety));
+  const bool is_safe = ReasonOf(status) == Reason::kDiskFull || (absl::IsUnknown(status) && MayRepeatWrite());
   // An error just before the deadline is the node's own timeout, which suggests overload.
   if (!is_safe || IsAlmostOver()) return false;
   if (!connection_->Pick(request_, tried_)) return false;

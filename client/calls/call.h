@@ -61,6 +61,7 @@ class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Cal
   static constexpr uint8_t kRetriesAfterFaultsMax = 2;  // enough for all of three replicas
 
   bool IsExactWrite() const;
+  bool MayRepeatWrite();
   bool WasLostByForwarder(const AttemptResult& result);
   bool IsAlmostOver() const;
   bool MayRetryAfterFault(const absl::Status& status);

@@ -20,6 +20,7 @@
 #include "client/transport/grpc_connection.h"
 #include "client/transport/wire.h"
 #include "ring/regions.h"
+#include "ring/token.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -29,12 +30,6 @@ using std::chrono::milliseconds;
 
 constexpr char kAcknowledgementsPayload[] = "gyre/acknowledgements";
 constexpr char kReasonPayload[] = "gyre/reason";
-constexpr milliseconds kTimeoutMax = std::chrono::hours(1);
-
-bool IsTimeout(milliseconds timeout) { return timeout > milliseconds(0) && timeout <= kTimeoutMax; }
-absl::Status BadTimeout() {
-  return absl::InvalidArgumentError("timeout must be positive and at most an hour");
-}
 
 // No keyspace has such a name; and what is no UTF-8 would end the stream that carries it, and with it the
 // calls of others.
@@ -43,7 +38,7 @@ bool IsAscii(const std::string& keyspace) {
 }
 
 absl::Status Check(const Request& request, milliseconds timeout) {
-  if (!IsTimeout(timeout)) return BadTimeout();
+  if (absl::Status status = CheckTimeout(timeout); !status.ok()) return status;
   const std::string& keyspace =
       std::visit([](const auto& each) -> const std::string& { return each.keyspace; }, request);
   if (IsAscii(keyspace)) return CheckLength(request);
@@ -66,8 +61,16 @@ void StartPage(const std::shared_ptr<Connection>& connection, ScanRequest reques
   StartCall<ScanPage>(connection, std::move(request), std::move(settings), std::move(done));
 }
 
+// The nodes compare only keys and write ids. An add of another amount must not get the first one's result.
+std::string WriteIdOfAdd(std::string id, int64_t delta) {
+  const uint64_t mixed = TokenOf(std::to_string(delta)).value;
+  for (size_t i = 0; i < std::min(id.size(), sizeof(mixed)); ++i)
+    id[i] = static_cast<char>(static_cast<uint8_t>(id[i]) ^ (mixed >> (8 * i)));
+  return id;
+}
+
 TimePoint LastStart(Connection& connection, milliseconds timeout) {
-  return connection.Now() + std::min(timeout, kTimeoutMax);
+  return connection.Now() + std::min(timeout, kCallTimeoutMax);
 }
 
 }  // namespace
@@ -136,14 +139,14 @@ absl::StatusOr<Client> Client::Connect(Options options) {
     if (!read.ok()) return read.status();
     endpoint = *std::move(read);
   }
-  if (!IsTimeout(options.timeout)) return BadTimeout();
-  if (options.hedge_after < milliseconds(0) || options.hedge_after > kTimeoutMax) {
+  if (absl::Status status = CheckTimeout(options.timeout); !status.ok()) return status;
+  if (options.hedge_after < milliseconds(0) || options.hedge_after > kCallTimeoutMax) {
     return absl::InvalidArgumentError("hedge_after must be 0 or positive, and at most an hour");
   }
   if (!(options.hedge_budget > 0 && options.hedge_budget <= 1)) {
     return absl::InvalidArgumentError("hedge_budget must be above 0, and at most 1");
   }
-  if (options.connect_timeout <= milliseconds(0) || options.connect_timeout > kTimeoutMax) {
+  if (options.connect_timeout <= milliseconds(0) || options.connect_timeout > kCallTimeoutMax) {
     return absl::InvalidArgumentError("connect_timeout must be positive and at most an hour");
   }
   if (!options.region.empty()) {
@@ -262,10 +265,16 @@ void InternalWrite::StartAdd(Client& client, std::string key, int64_t delta, con
                              Client::Callback<PutResult> done) const {
   const Client::Handle& handle = *client.handle_;
   if (absl::Status here = InItsProcess(handle.forks); !here.ok()) return Answer(done, std::move(here));
+  if (options.write_id.empty() != (options.first_sent_at_ms == 0))
+    return Answer(done,
+                  absl::InvalidArgumentError("an add takes write_id and first_sent_at_ms only together"));
   PutRequest request{.keyspace = options.keyspace.empty() ? client.keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .ttl = options.ttl,
+                     .write_id = WriteIdOfAdd(options.write_id, delta),
+                     .retry = !options.write_id.empty(),
                      .delta = delta,
+                     .stamp_ms = options.first_sent_at_ms,
                      .lowest = options.lowest,
                      .highest = options.highest};
   StartCall<PutResult>(handle.connection, std::move(request),

@@ -13,6 +13,13 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
+inline constexpr std::chrono::milliseconds kCallTimeoutMax = std::chrono::hours(1);
+
+inline absl::Status CheckTimeout(std::chrono::milliseconds timeout) {
+  if (timeout.count() > 0 && timeout <= kCallTimeoutMax) return absl::OkStatus();
+  return absl::InvalidArgumentError("timeout must be positive and at most an hour");
+}
+
 struct Client::Handle {
   Handle(std::shared_ptr<Connection> owned, const Options& options)
       : connection(std::move(owned)),

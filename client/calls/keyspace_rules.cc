@@ -112,8 +112,7 @@ absl::StatusOr<KeyspaceRules> Client::RulesOf(const std::string& keyspace,
   absl::Status status = MayBlock();
   status.Update(InItsProcess(handle_->forks));
   status.Update(rules::CheckKeyspace(name, {}, /*ttl_ms=*/0));
-  if (allowed.count() <= 0 || allowed > std::chrono::hours(1))
-    status.Update(absl::InvalidArgumentError("timeout must be positive and at most an hour"));
+  status.Update(CheckTimeout(allowed));
   if (!status.ok()) return status;
   return AskAnyForRules(allowed, *handle_->connection, name);
 }

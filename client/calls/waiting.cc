@@ -31,12 +31,18 @@ absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddO
       [&](auto done) { AsyncAdd(std::move(key), delta, options, std::move(done)); });
 }
 
+absl::StatusOr<GetResult> Client::Touch(std::string key, std::chrono::milliseconds ttl,
+                                        const TouchOptions& options) {
+  return Await<absl::StatusOr<GetResult>>(
+      [&](auto done) { AsyncTouch(std::move(key), ttl, options, std::move(done)); });
+}
+
 absl::StatusOr<PutResult> Client::Put(std::string key, std::string value, const PutOptions& options) {
   return InternalWrite().Run(*this, std::move(key), std::move(value), options);
 }
 
 absl::StatusOr<PutResult> InternalWrite::Run(Client& client, std::string key, std::string value,
-                                           const PutOptions& options) const {
+                                             const PutOptions& options) const {
   return Await<absl::StatusOr<PutResult>>(
       [&](auto done) { Start(client, std::move(key), std::move(value), options, std::move(done)); });
 }

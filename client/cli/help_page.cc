@@ -23,9 +23,9 @@ struct CommandGroup {
 };
 // Commands that no group names are listed last.
 constexpr CommandGroup kCommandGroups[] = {
-    {"", "Key commands", "put get delete scan range watch add lock"},
+    {"", "Key commands", "put get delete scan range watch add touch lock"},
     {"", "Data commands", "keyspace import export backups"},
-    {"", "Cluster commands", "cluster node locate console bench"},
+    {"", "Cluster commands", "cluster node locate inspect console bench"},
     {"cluster", "Inspection commands", "status ring hints digests can-restart"},
     {"cluster", "Membership commands", "plan apply moves set-members claim-stop release-stop"},
     {"cluster", "Backup commands", "backup restore"},

@@ -190,7 +190,8 @@ class Program {
 
   // Reads, writes, backups and restores find their region from any endpoint. The rest ask the endpoints.
   void KeepToRegion() {
-    constexpr std::string_view kAskEndpoints[] = {"cluster", "console", "keyspace", "locate", "node"};
+    constexpr std::string_view kAskEndpoints[] = {"cluster",  "console", "inspect",
+                                                  "keyspace", "locate",  "node"};
     const std::string& group = app_.get_subcommands().front()->get_name();
     if (session_.region.empty() || std::ranges::count(kAskEndpoints, group) == 0) return;
     const std::string& command = Deepest().get_name();

@@ -20,16 +20,10 @@ class SessionStore {
 
   // Returns the user, or nullopt if the session has ended. Restarts the session's lifetime.
   absl::StatusOr<std::optional<std::string>> Touch(const std::string& id) {
-    const absl::StatusOr<gyre::GetResult> session = client_.Get("session:" + id);
+    const absl::StatusOr<gyre::GetResult> session = client_.Touch("session:" + id, lifetime_);
     if (!session.ok()) return session.status();
     if (!session->found()) return std::nullopt;
-    const std::string& user = session->values.front().bytes;
-    // Without the condition, this put would undo a logout that came after the get. If the condition fails,
-    // another request has extended or ended the session, so there is nothing left to do.
-    const absl::Status extended =
-        client_.Put("session:" + id, user, {.ttl = lifetime_, .if_version = session->version()}).status();
-    if (!extended.ok() && !absl::IsAborted(extended)) return extended;
-    return user;
+    return session->values.front().bytes;
   }
 
   absl::Status End(const std::string& id) { return client_.Delete("session:" + id).status(); }

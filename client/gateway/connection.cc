@@ -191,6 +191,10 @@ void HttpConnection::HandOver() {
 }
 
 void HttpConnection::Respond(HttpResponse response) {
+  if (response.was_streamed) {
+    keeps_alive_ = false;
+    return Written();
+  }
   if (!Hold(response.body.held_bytes()) && response.may_be_dropped) {
     ++shared_.refused;
     const HttpResponse dropped = std::exchange(response, shared_.options.no_room);

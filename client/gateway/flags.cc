@@ -14,7 +14,7 @@
 
 namespace gyre::gateway {
 
-bool CommonFlags::SetListen(const std::string& text) {
+bool ListenAddress::SetListen(const std::string& text) {
   const size_t colon = text.rfind(':');
   uint32_t number = 0;
   if (colon == std::string::npos || !absl::SimpleAtoi(text.substr(colon + 1), &number) || number == 0 ||

@@ -17,21 +17,25 @@ class App;
 
 namespace gyre::gateway {
 
-struct CommonFlags {
+struct ListenAddress {
+  std::string host = "127.0.0.1";
+  uint16_t port = 0;
+
+  // Takes IP:PORT as `host` and `port`. Returns false for anything else.
+  bool SetListen(const std::string& text);
+  bool listens_on_loopback() const { return host.starts_with("127.") || host == "::1"; }
+};
+
+struct CommonFlags : ListenAddress {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   std::string region;
   TlsFiles cluster_tls;
-  std::string host = "127.0.0.1";
-  uint16_t port = 0;
   uint32_t threads = 0;  // 0: by the number of cores
   uint32_t connections = 10'000;
   uint32_t memory_mib = 512;
   bool help = false;
   bool version = false;
 
-  // Takes IP:PORT as `host` and `port`. Returns false for anything else.
-  bool SetListen(const std::string& text);
-  bool listens_on_loopback() const { return host.starts_with("127.") || host == "::1"; }
   size_t event_loops() const;
   Options client_options() const;
 };

@@ -34,6 +34,8 @@ struct HttpResponse {
   std::string_view content_type = "text/plain";  // a literal
   bool may_be_dropped = false;                   // for lack of memory; the client is then told to ask again
   std::string headers = {};                      // further lines, each with its CRLF
+  bool was_streamed =
+      false;  // A ResponseStream has sent the response, so the server only closes the connection.
 };
 
 }  // namespace gyre::gateway

@@ -185,13 +185,14 @@ class AsioServer final : public HttpServer {
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(HttpOptions options) {
   const std::string where =
       options.unix_socket.empty() ? Join(options.host, " port ", options.port) : options.unix_socket;
+  const std::string_view flag = options.address_flag;
   try {
     auto server = std::make_unique<AsioServer>(std::move(options));
     server->Listen();
     return server;
   } catch (const boost::system::system_error& error) {
     return absl::UnavailableError(Join("cannot listen on ", where, ": ", error.code().message(),
-                                       "; choose another address with --listen"));
+                                       "; choose another address with ", flag));
   }
 }
 

@@ -21,7 +21,8 @@ struct HttpOptions {
   std::string_view name;  // a literal, for the header Server
   std::string host;       // an IP address
   uint16_t port = 0;
-  std::string unix_socket = {};  // If set, the server listens at this path instead.
+  std::string unix_socket = {};                // If set, the server listens at this path instead.
+  std::string_view address_flag = "--listen";  // a literal, for errors
   size_t threads = 1;
   size_t connections_max = 0;
   size_t buffer_bytes_max =

@@ -18,39 +18,49 @@ using gateway::WriteOrder;
 using std::chrono::milliseconds;
 using Respond = std::function<void(HttpResponse)>;
 
-absl::Status NeedsLinearizable(const KeyCall& call) {
-  return absl::InvalidArgumentError(
-      Join("If-Match and If-None-Match need a linearizable keyspace, and '", call.keyspace,
-           "' is not one. To create one: gyre keyspace create NAME --conflict linearizable"));
-}
-
 void StartGet(CallEnv& env, KeyCall call, Respond respond) {
   const GetOptions options = {.keyspace = call.keyspace,
-                              .r = call.replicas,
+                              .r = call.r,
+                              .strict = call.strict,
                               .context = call.context,
                               .timeout = call.timeout.value_or(env.default_timeout)};
   std::string key = call.key;
   env.client.AsyncGet(
       std::move(key), options,
       [call = std::move(call), respond = std::move(respond)](absl::StatusOr<GetResult> found) {
-        if (!found.ok()) return respond(ResponseToFailure(call, found.status()));
-        if (call.has_condition() && found->found() && found->version() == 0)
-          return respond(Refusal(400, NeedsLinearizable(call)));
-        respond(ResponseToGet(call, *std::move(found)));
+        respond(found.ok() ? ResponseToGet(call, *std::move(found))
+                           : ResponseToFailure(call, found.status()));
       });
 }
 
 void StartList(CallEnv& env, const KeyCall& call, Respond respond) {
-  const ScanOptions options = {.keyspace = call.keyspace,
-                               .prefix = call.prefix,
-                               .page_rows = call.limit,
-                               .keys_only = call.keys_only,
-                               .r = call.replicas,
-                               .timeout = call.timeout.value_or(env.default_timeout)};
-  env.client.AsyncScan(
-      options, call.cursor, [call, respond = std::move(respond)](const absl::StatusOr<ScanPage>& page) {
-        respond(page.ok() ? ResponseToList(call, *page) : ResponseToFailure(call, page.status()));
-      });
+  const milliseconds timeout = call.timeout.value_or(env.default_timeout);
+  const auto done = [call, respond = std::move(respond)](const absl::StatusOr<ScanPage>& page) {
+    respond(page.ok() ? ResponseToList(call, *page) : ResponseToFailure(call, page.status()));
+  };
+  if (call.from.empty() && call.to.empty() && !call.reverse) {
+    return env.client.AsyncScan({.keyspace = call.keyspace,
+                                 .prefix = call.prefix,
+                                 .page_rows = call.limit,
+                                 .keys_only = call.keys_only,
+                                 .r = call.r,
+                                 .timeout = timeout},
+                                call.cursor, done);
+  }
+  env.client.AsyncRange({.keyspace = call.keyspace,
+                         .prefix = call.prefix,
+                         .from = call.from,
+                         .to = call.to,
+                         .limit = call.limit,
+                         .reverse = call.reverse,
+                         .keys_only = call.keys_only,
+                         .r = call.r,
+                         .timeout = timeout},
+                        call.cursor, done);
+}
+
+std::optional<uint64_t> FirstCondition(const KeyCall& call) {
+  return call.preconditions.empty() ? std::nullopt : std::optional(call.preconditions.FirstGuess());
 }
 
 // Equal adds are different requests, so they get no hash of the request.
@@ -60,9 +70,9 @@ WriteOrder::Write IdentityOf(const KeyCall& call, const HttpRequest& request) {
   };
   const uint64_t key = hash(call.keyspace, call.key);
   return {.key = key,
-          .request = call.operation == Operation::kAdd ? 0
-                                                       : hash(key, call.operation, request.body, call.context,
-                                                              call.if_match, call.if_absent),
+          .request = call.operation == Operation::kAdd
+                         ? 0
+                         : hash(key, call.operation, request.body, call.context, FirstCondition(call)),
           .caller = request.caller};
 }
 
@@ -76,6 +86,7 @@ class Write : public std::enable_shared_from_this<Write> {
         deadline_(env.now() + timeout_),
         identity_(IdentityOf(call_, request)),
         value_(std::move(request.body)),
+        if_version_(FirstCondition(call_)),
         respond_(std::move(respond)) {}
 
   // A write that starts just before its deadline would end with an unknown outcome.
@@ -108,10 +119,16 @@ class Write : public std::enable_shared_from_this<Write> {
       return Fail(
           absl::UnavailableError("the gateway could not start the write within its timeout. Send it again"));
     }
-    const auto done = [self = shared_from_this(), turn](const auto& result) {
+    const auto done = [self = shared_from_this(), turn](auto result) {
+      if (self->ShouldGuessAgain(result.status())) return self->Send(turn);
       self->EndTurn(turn, result.status());
-      result.ok() ? self->respond_(ResponseToWrite(self->call_, *result)) : self->Fail(result.status());
+      result.ok() ? self->respond_(ResponseToWrite(self->call_, *std::move(result)))
+                  : self->Fail(result.status());
     };
+    if (call_.operation == Operation::kTouch) {
+      return env_.client.AsyncTouch(call_.key, call_.ttl.value_or(milliseconds(0)),
+                                    {.keyspace = call_.keyspace, .timeout = left}, done);
+    }
     const InternalWrite write = {.timestamp_floor_ms = turn.floor_ms};
     if (call_.operation == Operation::kAdd) {
       return write.StartAdd(env_.client, call_.key, call_.delta,
@@ -119,28 +136,38 @@ class Write : public std::enable_shared_from_this<Write> {
                              .ttl = call_.ttl,
                              .timeout = left,
                              .lowest = call_.lowest,
-                             .highest = call_.highest},
+                             .highest = call_.highest,
+                             .write_id = call_.write_id,
+                             .first_sent_at_ms = call_.first_sent_at_ms},
                             done);
     }
     if (call_.operation == Operation::kDelete) {
       return write.StartDelete(env_.client, call_.key,
                                {.keyspace = call_.keyspace,
-                                .w = call_.replicas,
+                                .w = call_.w,
+                                .strict = call_.strict,
                                 .context = call_.context,
                                 .timeout = left,
-                                .if_version = call_.if_match},
+                                .if_version = if_version_},
                                done);
     }
-    write.Start(env_.client, call_.key, std::move(value_),
+    write.Start(env_.client, call_.key,
+                call_.preconditions.HoldOnlyForFirstGuess() ? std::move(value_) : std::string(value_),
                 {.keyspace = call_.keyspace,
-                 .w = call_.replicas,
+                 .w = call_.w,
+                 .strict = call_.strict,
                  .context = call_.context,
                  .ttl = call_.ttl,
                  .timeout = left,
-                 .if_absent = call_.if_absent,
-                 .if_version = call_.if_match,
+                 .if_version = if_version_,
                  .keep_expiry = call_.keep_expiry},
                 done);
+  }
+
+  bool ShouldGuessAgain(const absl::Status& status) {
+    if (call_.preconditions.HoldOnlyForFirstGuess()) return false;
+    if_version_ = VersionFound(status);
+    return if_version_ && call_.preconditions.Hold(*if_version_);
   }
 
   void EndTurn(const WriteOrder::Turn& turn, const absl::Status& status) {
@@ -162,6 +189,7 @@ class Write : public std::enable_shared_from_this<Write> {
   const std::chrono::steady_clock::time_point deadline_;
   const WriteOrder::Write identity_;
   std::string value_;
+  std::optional<uint64_t> if_version_;
   const Respond respond_;
 };
 

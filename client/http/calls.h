@@ -20,7 +20,8 @@ struct CallEnv {
   gateway::WriteOrder order{now, after};
 };
 
-// Never blocks. Calls `respond` once, from any thread, at most a second after the call's timeout.
+// For a list, or a call about one key. Never blocks. Calls `respond` once, from any thread, at most a second
+// after the call's timeout.
 void StartCall(CallEnv& env, KeyCall call, HttpRequest request, std::function<void(HttpResponse)> respond);
 
 }  // namespace gyre::http

@@ -23,6 +23,10 @@ void Describe(gateway::FlagTable& table, Flags& flags) {
                   flags.unix_socket = is_path ? given.substr(5) : "";
                   return is_path ? !flags.unix_socket.empty() : flags.SetListen(given);
                 });
+  table.AddText("--metrics-listen", "IP:PORT",
+                "A further address, which serves only the metrics and the health check. Other machines may "
+                "reach it. Default: none.",
+                [&flags](const std::string& given) { return flags.metrics_address.SetListen(given); });
   table.AddText("--timeout", "DURATION",
                 "The timeout of requests that set none, from 1ms to 1m. Default: 5s.",
                 [&flags](const std::string& given) {

@@ -15,6 +15,7 @@ struct Flags : gateway::CommonFlags {
 
   std::string unix_socket;  // If set, `host` and `port` are unused.
   std::chrono::milliseconds timeout{5000};
+  gateway::ListenAddress metrics_address;  // With port 0, there is no such listener.
 };
 
 // INVALID_ARGUMENT names the flag, and says what it takes.

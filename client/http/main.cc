@@ -26,7 +26,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one wou
   gateway::ExitUnlessOk(2, client.status());
   http::Service& service = *new http::Service(*flags, *std::move(client));
   gateway::ExitUnlessOk(1, service.Start());
-  gateway::AwaitStop([&] { service.CheckHealth(); });
+  gateway::AwaitStop([&] { service.Tick(); });
   service.Stop();
   gateway::Exit(0);
 }

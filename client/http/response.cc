@@ -1,6 +1,7 @@
 // Statuses, headers and JSON of responses.
 #include "client/http/response.h"
 
+#include <absl/strings/numbers.h>
 #include <utility>
 
 #include "client/gateway/strings.h"
@@ -13,13 +14,9 @@ namespace {
 using gateway::Join;
 using Json = nlohmann::ordered_json;
 
-// A browser must not take a stored value for a page, and nobody may cache one.
-constexpr std::string_view kSafetyHeaders = "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
-
 HttpResponse JsonResponse(int status, const Json& json, const std::string& headers = "") {
-  // A message may quote bytes of the request that are not UTF-8.
   return {.status = status,
-          .body = json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) + "\n",
+          .body = JsonLine(json),
           .content_type = "application/json",
           .headers = Join(kSafetyHeaders, headers)};
 }
@@ -78,6 +75,14 @@ Json WriteJson(const KeyCall& call, const auto& result) {
   return json;
 }
 
+// For an add that would have passed a bound.
+void AddCounter(Json& error, const GetResult& counter) {
+  const Value absent = {.bytes = "0"};
+  const Value& value = counter.found() ? counter.values.front() : absent;
+  if (int64_t number = 0; absl::SimpleAtoi(value.bytes, &number)) error["value"] = number;
+  if (value.expires_at_ms != 0) error["expires_at"] = value.expires_at_ms;
+}
+
 int HttpStatusOf(const KeyCall& call, const absl::Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
@@ -100,10 +105,27 @@ int HttpStatusOf(const KeyCall& call, const absl::Status& status) {
 
 }  // namespace
 
+std::string JsonLine(const Json& json) {
+  return json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) + "\n";
+}
+
+HttpResponse ResponseToKeyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
+  Json json = {{"keyspaces", Json::array()}};
+  for (const KeyspaceInfo& keyspace : keyspaces)
+    json["keyspaces"].push_back(notation::KeyspaceJson(keyspace));
+  return JsonResponse(200, json);
+}
+
 HttpResponse ResponseToGet(const KeyCall& call, GetResult found) {
-  if (call.if_match && *call.if_match != found.version())
-    return ConditionFailed("the key does not have the version of If-Match", found.version());
-  if (found.found() && (call.if_absent || call.if_none_match == found.version()))
+  const bool has_no_tag = found.found() && found.version() == 0;
+  const uint64_t version = has_no_tag ? Preconditions::kNoVersion : found.version();
+  if (!call.preconditions.MatchHolds(version)) {
+    return ConditionFailed(
+        has_no_tag ? "only the keys of a linearizable keyspace have ETags, so If-Match does not hold"
+                   : "the key does not have the version of If-Match",
+        found.version());
+  }
+  if (!call.preconditions.NoneMatchHolds(version))
     return {.status = 304, .body = "", .headers = Join(kSafetyHeaders, ETagHeader(found.version()))};
   HttpResponse response;
   if (call.as_json) {
@@ -113,7 +135,7 @@ HttpResponse ResponseToGet(const KeyCall& call, GetResult found) {
   } else {
     response = found.values.size() > 1 ? Conflict(call, found) : RawValue(std::move(found));
   }
-  response.may_be_dropped = true;
+  response.may_be_dropped = call.is_read();
   return response;
 }
 
@@ -150,11 +172,23 @@ HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result) {
   return JsonResponse(200, WriteJson(call, result), ContextHeader(result.context));
 }
 
+HttpResponse ResponseToWrite(const KeyCall& call, GetResult touched) {
+  return ResponseToGet(call, std::move(touched));
+}
+
 HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status, bool in_doubt) {
   std::string message(status.message());
   int http_status = HttpStatusOf(call, status);
   if (ReasonOf(status) == Reason::kTooManySiblings) message += " (GET the key, then PUT with Gyre-Context)";
-  if (http_status == 504) {
+  // An earlier copy may have gone through another gateway. Only the key's replicas can say that it has
+  // failed.
+  const bool has_key = !call.write_id.empty();
+  if (has_key && (http_status == 429 || http_status == 503)) http_status = 504;
+  if (http_status == 504 && has_key) {
+    message += ". The add may have been applied. Repeating it with the same Idempotency-Key is safe";
+  } else if (http_status == 504 && call.operation == Operation::kTouch) {
+    message += ". The touch may have been applied, and is safe to repeat";
+  } else if (http_status == 504) {
     message += ". The write may have been applied, so read the key before you repeat it";
   } else if (in_doubt) {
     message =
@@ -166,7 +200,9 @@ HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status, 
   if (const std::optional<uint64_t> version = VersionFound(status);
       version && http_status == 409 && call.operation != Operation::kAdd)
     return ConditionFailed(message, *version, in_doubt);
-  return JsonResponse(http_status, ErrorJson(status.code(), message, http_status == 504 || in_doubt));
+  Json json = ErrorJson(status.code(), message, http_status == 504 || in_doubt);
+  if (const std::optional<GetResult> counter = ValueFound(status)) AddCounter(json["error"], *counter);
+  return JsonResponse(http_status, json);
 }
 
 HttpResponse Refusal(int http_status, const absl::Status& why) {

@@ -5,17 +5,30 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <nlohmann/json.hpp>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/http/request.h"
+#include "gyre/admin.h"
 #include "gyre/types.h"
 
 namespace gyre::http {
 
+// A browser must not take a stored value for a page, and nobody may cache one.
+inline constexpr std::string_view kSafetyHeaders =
+    "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
+
+// Ends with a line end. A message may quote bytes of the request that are not UTF-8, so those are replaced.
+std::string JsonLine(const nlohmann::ordered_json& json);
+
+HttpResponse ResponseToKeyspaces(const std::vector<KeyspaceInfo>& keyspaces);
 HttpResponse ResponseToGet(const KeyCall& call, GetResult found);
 HttpResponse ResponseToList(const KeyCall& call, const ScanPage& page);
 HttpResponse ResponseToWrite(const KeyCall& call, const PutResult& result);  // A put or an add.
 HttpResponse ResponseToWrite(const KeyCall& call, const DeleteResult& result);
+HttpResponse ResponseToWrite(const KeyCall& call, GetResult touched);
 
 // For an error of the SDK. `in_doubt`: an earlier copy of this request may have been applied, or may still
 // be.

@@ -15,7 +15,11 @@ constexpr std::chrono::seconds kHealthTimeout{2};
 // An answer lists all nodes, and a large cluster has many gateways. So an idle one asks only every five
 // seconds.
 constexpr int kChecksSkippedWhileHealthy = 4;
-constexpr std::string_view kOperationNames[] = {"get", "put", "delete", "add", "list"};
+constexpr std::string_view kOperationNames[] = {"get",  "put",   "delete", "add",      "touch",
+                                                "list", "batch", "watch",  "keyspaces"};
+
+// One quarter is for requests and responses, and one for batches. The SDK has further copies of their values.
+size_t QuarterOfMemory(const Flags& flags) { return size_t{flags.memory_mib} << 18; }
 
 }  // namespace
 
@@ -24,9 +28,10 @@ Service::Service(Flags flags, Client client)
       env_{.client = std::move(client),
            .default_timeout = flags_.timeout,
            .now = std::chrono::steady_clock::now,
-           .after = [this](std::chrono::microseconds time, std::function<void()> task) {
-             server_->After(time, std::move(task));
-           }} {}
+           .after = [this](std::chrono::microseconds time,
+                           std::function<void()> task) { server_->After(time, std::move(task)); }},
+      batch_memory_{.bytes_max = QuarterOfMemory(flags_)},
+      long_calls_(env_.client, AdminClient(flags_.endpoints, flags_.timeout, flags_.client_options().tls)) {}
 
 absl::Status Service::Start() {
   absl::StatusOr<std::unique_ptr<gateway::HttpServer>> server = gateway::HttpServer::Bind(
@@ -36,8 +41,7 @@ absl::Status Service::Start() {
        .unix_socket = flags_.unix_socket,
        .threads = flags_.event_loops(),
        .connections_max = flags_.connections,
-       // The SDK has further copies of the values that are under way.
-       .buffer_bytes_max = size_t{flags_.memory_mib} << 18,
+       .buffer_bytes_max = QuarterOfMemory(flags_),
        .handle =
            [this](HttpRequest request, std::function<void(HttpResponse)> respond) {
              Handle(std::move(request), std::move(respond));
@@ -50,6 +54,7 @@ absl::Status Service::Start() {
                      const std::string& why) { return Refusal(status, absl::InvalidArgumentError(why)); }});
   if (!server.ok()) return server.status();
   server_ = *std::move(server);
+  if (absl::Status status = StartMetricsServer(); !status.ok()) return status;
   server_->Start();
   spdlog::info("listening for HTTP on {}", flags_.unix_socket.empty()
                                                ? gateway::Join(flags_.host, " port ", flags_.port)
@@ -57,31 +62,72 @@ absl::Status Service::Start() {
   return absl::OkStatus();
 }
 
-void Service::Stop() { server_->Stop(kStopPatience); }
+absl::Status Service::StartMetricsServer() {
+  if (flags_.metrics_address.port == 0) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<gateway::HttpServer>> server = gateway::HttpServer::Bind(
+      {.name = "gyre-http",
+       .host = flags_.metrics_address.host,
+       .port = flags_.metrics_address.port,
+       .address_flag = "--metrics-listen",
+       .connections_max = 100,
+       .buffer_bytes_max = 1 << 20,
+       .handle =
+           [this](HttpRequest request, const std::function<void(HttpResponse)>& respond) {
+             ToOriginForm(request);
+             respond(ProbeOrMetrics(request).value_or(
+                 HttpResponse{.status = 404, .body = "this address serves only / and /metrics\n"}));
+           },
+       .around_handling = [](const std::function<void()>& handle) { handle(); },
+       .no_room = {.status = 429, .body = "the request is too large\n"}});
+  if (!server.ok()) return server.status();
+  metrics_server_ = *std::move(server);
+  metrics_server_->Start();
+  return absl::OkStatus();
+}
+
+void Service::Stop() {
+  long_calls_.Stop();
+  server_->Stop(kStopPatience);
+}
+
+std::optional<HttpResponse> Service::ProbeOrMetrics(const HttpRequest& request) const {
+  // HAProxy's default health check uses OPTIONS.
+  if (request.method != "GET" && request.method != "HEAD" && request.method != "OPTIONS") return std::nullopt;
+  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  if (path == "/metrics") return HttpResponse{.body = Metrics()};
+  if (path != "/") return std::nullopt;
+  if (healthy_) return HttpResponse{.body = "healthy\n"};
+  return HttpResponse{.status = 503, .body = "unhealthy: no node answers; the gateway's log says why\n"};
+}
 
 void Service::Handle(HttpRequest request, std::function<void(HttpResponse)> respond) {
   const auto refuse = [&](int status, const absl::Status& why) {
     Count("invalid", status);
     respond(Refusal(status, why));
   };
+  ToOriginForm(request);
   if (const absl::Status status = CheckNotFromWebPage(request, flags_.unix_socket.empty()); !status.ok())
     return refuse(403, status);
-  const bool is_get = request.method == "GET" || request.method == "HEAD";
-  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
-  if (is_get && path == "/metrics") return respond({.body = Metrics()});
-  if (is_get && path == "/") {
-    if (healthy_) return respond({.body = "healthy\n"});
-    return respond({.status = 503, .body = "unhealthy: no node answers; the gateway's log says why\n"});
-  }
+  if (std::optional<HttpResponse> page = ProbeOrMetrics(request)) return respond(*std::move(page));
   absl::StatusOr<KeyCall> call = ParseCall(request);
   if (!call.ok()) return refuse(absl::IsUnimplemented(call.status()) ? 405 : 400, call.status());
-  const std::string_view operation = kOperationNames[static_cast<size_t>(call->operation)];
-  StartCall(env_, *std::move(call), std::move(request),
-            [this, operation, respond = std::move(respond)](HttpResponse response) {
-              if (response.status == 200) has_served_ = true;
-              Count(operation, response.status);
-              respond(std::move(response));
-            });
+  const Operation operation = call->operation;
+  auto finish = [this, operation, respond = std::move(respond)](HttpResponse response) {
+    // A batch or a watch can have that status although no node answers.
+    if (response.status == 200 && operation <= Operation::kList) has_served_ = true;
+    Count(kOperationNames[static_cast<size_t>(operation)], response.status);
+    respond(std::move(response));
+  };
+  if (operation <= Operation::kList)
+    return StartCall(env_, *std::move(call), std::move(request), std::move(finish));
+  if (operation == Operation::kBatch)
+    return StartBatch(env_, batch_memory_, *call, request, std::move(finish));
+  long_calls_.Start(*std::move(call), request.caller, std::move(finish));
+}
+
+void Service::Tick() {
+  long_calls_.Tick();
+  CheckHealth();
 }
 
 void Service::CheckHealth() {
@@ -123,6 +169,7 @@ std::string Service::Metrics() const {
   page.AddServer(server_->numbers());
   page.Add("abandoned_writes_total", "Writes that were dropped, because their client had disconnected.",
            env_.order.dropped());
+  page.Add("watches", "Watches that are open.", long_calls_.size());
   page.Add("healthy", "1 while some node answers.", healthy_ ? 1 : 0);
   return page.Text();
 }

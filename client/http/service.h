@@ -7,12 +7,15 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "client/gateway/server.h"
+#include "client/http/batch.h"
 #include "client/http/calls.h"
 #include "client/http/flags.h"
+#include "client/http/long_calls.h"
 
 namespace gyre::http {
 
@@ -25,18 +28,25 @@ class Service {
   // Begins to serve. The cluster need not be up.
   absl::Status Start();
   // Call it about once a second, from one thread. It may block for two seconds.
-  void CheckHealth();
+  void Tick();
   // Returns once the requests under way are answered, or after a few seconds.
   void Stop();
 
  private:
+  absl::Status StartMetricsServer();
+  void CheckHealth();
+  // Returns nullopt for any other request.
+  std::optional<HttpResponse> ProbeOrMetrics(const HttpRequest& request) const;
   void Handle(HttpRequest request, std::function<void(HttpResponse)> respond);
   void Count(std::string_view operation, int status);
   std::string Metrics() const;
 
   const Flags flags_;
   std::unique_ptr<gateway::HttpServer> server_;
+  std::unique_ptr<gateway::HttpServer> metrics_server_;
   CallEnv env_;
+  BatchMemory batch_memory_;
+  LongCalls long_calls_;
 
   std::atomic<bool> healthy_ = false;
   std::atomic<bool> has_served_ = false;  // A call has succeeded since the last CheckHealth.

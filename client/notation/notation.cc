@@ -7,6 +7,31 @@
 #include "proto/support/text/utf8.h"
 
 namespace gyre::notation {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+Json ReplicasJson(const std::optional<Replicas>& replicas) {
+  if (!replicas) return "quorum";
+  if (replicas->kind() == Replicas::Kind::kCount) return replicas->count();
+  return ToText(*replicas);
+}
+
+}  // namespace
+
+std::string ToText(const Replicas& replicas) {
+  switch (replicas.kind()) {
+    case Replicas::Kind::kOne:
+      return "one";
+    case Replicas::Kind::kQuorum:
+      return "quorum";
+    case Replicas::Kind::kAll:
+      return "all";
+    case Replicas::Kind::kCount:
+      break;
+  }
+  return std::to_string(replicas.count());
+}
 
 std::optional<Replicas> ParseReplicas(std::string_view text) {
   if (text == "one") return Replicas::One();
@@ -47,6 +72,44 @@ void AddKeyState(nlohmann::ordered_json& object, const std::string& key, const G
     json["expires_at"] = nullptr;
     if (value.expires_at_ms != 0) json["expires_at"] = value.expires_at_ms;
   }
+}
+
+std::string WordOf(const WatchEvent& event) {
+  switch (event.kind) {
+    case WatchEvent::Kind::kReset:
+      return "reset";
+    case WatchEvent::Kind::kListed:
+      return "listed";
+    case WatchEvent::Kind::kStarted:
+      return "started";
+    case WatchEvent::Kind::kKey:
+      break;
+  }
+  return event.state.found() ? "put" : "delete";
+}
+
+Json EventJson(const WatchEvent& event) {
+  Json json = {{"event", WordOf(event)}};
+  if (event.kind == WatchEvent::Kind::kKey) AddKeyState(json, event.key, event.state);
+  return json;
+}
+
+Json KeyspaceJson(const KeyspaceInfo& keyspace) {
+  Json json = {{"id", keyspace.id},
+               {"name", keyspace.name},
+               {"n", keyspace.n},
+               {"r", ReplicasJson(keyspace.r)},
+               {"w", ReplicasJson(keyspace.w)},
+               {"conflict", keyspace.conflict},
+               {"ttl_ms", keyspace.ttl_ms},
+               {"strict", keyspace.strict}};
+  if (!keyspace.partition_until.empty()) AddBytes(json, "partition_until", keyspace.partition_until);
+  if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
+  if (keyspace.copies.empty()) return json;
+  for (const auto& [region, n] : keyspace.copies) json["copies"][region] = n;
+  json["home"] = keyspace.copies.front().region;
+  json["quorums"] = KindOfQuorums(keyspace);
+  return json;
 }
 
 nlohmann::ordered_json RowJson(const std::string& key, const std::vector<RowValue>& values) {

@@ -7,12 +7,15 @@
 #include <string_view>
 #include <vector>
 
+#include "gyre/admin.h"
 #include "gyre/types.h"
+#include "gyre/watch.h"
 
 namespace gyre::notation {
 
 // "one", "quorum", "all" or a number, also one that no keyspace can have: that is for the server to say.
 std::optional<Replicas> ParseReplicas(std::string_view text);
+std::string ToText(const Replicas& replicas);
 
 std::string ToBase64(std::string_view bytes);
 std::optional<std::string> FromBase64(std::string_view text);
@@ -22,6 +25,15 @@ void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std
 
 // Adds what `gyre get -o json` says of a key.
 void AddKeyState(nlohmann::ordered_json& object, const std::string& key, const GetResult& state);
+
+// "put", "delete", "reset", "listed" or "started".
+std::string WordOf(const WatchEvent& event);
+nlohmann::ordered_json EventJson(const WatchEvent& event);
+
+nlohmann::ordered_json KeyspaceJson(const KeyspaceInfo& keyspace);
+inline std::string KindOfQuorums(const KeyspaceInfo& keyspace) {
+  return keyspace.local_quorums ? "local" : "global";
+}
 
 struct RowValue {
   std::string bytes;

@@ -57,7 +57,8 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(Replicas), 16u);
   EXPECT_EQ(sizeof(PutOptions), 240u);
   EXPECT_EQ(sizeof(GetOptions), 120u);
-  EXPECT_EQ(sizeof(AddOptions), 96u);
+  EXPECT_EQ(sizeof(AddOptions), 136u);
+  EXPECT_EQ(sizeof(TouchOptions), 48u);
   EXPECT_EQ(sizeof(DeleteOptions), 152u);
   EXPECT_EQ(sizeof(ScanOptions), 176u);
   EXPECT_EQ(sizeof(RangeOptions), 200u);

@@ -1,10 +1,12 @@
 """A process of gyre-http, and calls to it."""
 
+import contextlib
 import http.client
 import json
 import os
 import pathlib
 import subprocess
+import time
 import typing
 
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRED, free_ports, wait_until
@@ -69,3 +71,30 @@ class Gateway:
             return receive(connection)
         finally:
             connection.close()
+
+    def batch(self, path, operations):
+        """`path` begins with the keyspace. Returns the results."""
+        response = self.ask("POST", "/v1/batch/" + path, json.dumps(operations))
+        assert response.status == 200, response
+        return response.json()["results"]
+
+    @contextlib.contextmanager
+    def watch(self, path):
+        """Yields the events, without heartbeats."""
+        with contextlib.closing(self.connect()) as connection:
+            send(connection, "GET", "/v1/watch/" + path)
+            with connection.getresponse() as response:
+                assert response.status == 200, response.read()
+                yield (event for event in map(json.loads, response) if event["event"] != "heartbeat")
+
+    def metric(self, name):
+        lines = self.ask("GET", "/metrics").body.decode().splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith("gyre_http_" + name))
+
+    def peak_mib(self):
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text(encoding="ascii")
+        return int(status.partition("VmHWM:")[2].split()[0]) >> 10
+
+
+def uuid7(seconds_ago=0):
+    return f"{int((time.time() - seconds_ago) * 1000):012x}7{os.urandom(10).hex()[1:]}"

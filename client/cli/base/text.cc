@@ -10,20 +10,6 @@
 
 namespace gyre::cli {
 
-std::string ToText(const Replicas& replicas) {
-  switch (replicas.kind()) {
-    case Replicas::Kind::kOne:
-      return "one";
-    case Replicas::Kind::kQuorum:
-      return "quorum";
-    case Replicas::Kind::kAll:
-      return "all";
-    case Replicas::Kind::kCount:
-      break;
-  }
-  return std::to_string(replicas.count());
-}
-
 std::vector<std::string> SplitList(std::string_view text) {
   return absl::StrSplit(std::string(text), ',', absl::SkipEmpty());
 }

@@ -27,8 +27,7 @@ using notation::ParseReplicas;
 using notation::RowJson;
 using notation::RowValue;
 using notation::ToBase64;
-
-std::string ToText(const Replicas& replicas);
+using notation::ToText;
 
 // Without empty parts.
 std::vector<std::string> SplitList(std::string_view text);

@@ -16,6 +16,9 @@
 namespace gyre::cli {
 namespace {
 
+using notation::KeyspaceJson;
+using notation::KindOfQuorums;
+
 // So that it can be typed again.
 std::string ShownSeparator(const std::string& bytes) {
   return ShownKey(bytes) == bytes ? bytes : "base64:" + ToBase64(bytes);
@@ -37,10 +40,6 @@ struct KeyspaceFlags {
   std::string quorums;
 };
 
-std::string KindOfQuorums(const KeyspaceInfo& keyspace) {
-  return keyspace.local_quorums ? "local" : "global";
-}
-
 // "3", or "east=3,west=3"
 std::string CopiesOrN(const KeyspaceInfo& keyspace) {
   return keyspace.copies.empty() ? std::to_string(keyspace.n) : CopiesText(RingCopiesOf(keyspace.copies));
@@ -56,30 +55,6 @@ std::optional<uint64_t> TtlMsOf(const std::string& text) {
         text + " is less than a second, so values would expire almost at once; the unit for minutes is m");
   }
   return static_cast<uint64_t>(ttl->count());
-}
-
-Json ReplicasJson(const std::optional<Replicas>& replicas) {
-  if (!replicas) return "quorum";
-  if (replicas->kind() == Replicas::Kind::kCount) return replicas->count();
-  return ToText(*replicas);
-}
-
-Json KeyspaceJson(const KeyspaceInfo& keyspace) {
-  Json json = {{"id", keyspace.id},
-               {"name", keyspace.name},
-               {"n", keyspace.n},
-               {"r", ReplicasJson(keyspace.r)},
-               {"w", ReplicasJson(keyspace.w)},
-               {"conflict", keyspace.conflict},
-               {"ttl_ms", keyspace.ttl_ms},
-               {"strict", keyspace.strict}};
-  if (!keyspace.partition_until.empty()) AddBytes(json, "partition_until", keyspace.partition_until);
-  if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
-  if (keyspace.copies.empty()) return json;
-  for (const auto& [region, n] : keyspace.copies) json["copies"][region] = n;
-  json["home"] = keyspace.copies.front().region;
-  json["quorums"] = KindOfQuorums(keyspace);
-  return json;
 }
 
 std::string KeyspaceText(const KeyspaceInfo& keyspace) {
@@ -183,11 +158,11 @@ void TellExisting(Session& session, KeyspaceInfo wanted) {
 }
 
 void List(Session& session) {
-  const auto info = session.ClusterStatus();
-  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  if (!session.json && session.terminal) return session.PrintTable(KeyspacesTable(info->keyspaces));
+  const auto keyspaces = session.Admin().Keyspaces();
+  if (!keyspaces.ok()) return session.Fail(keyspaces.status(), Effect::kRead);
+  if (!session.json && session.terminal) return session.PrintTable(KeyspacesTable(*keyspaces));
   Json all = Json::array();
-  for (const KeyspaceInfo& keyspace : info->keyspaces) {
+  for (const KeyspaceInfo& keyspace : *keyspaces) {
     all.push_back(KeyspaceJson(keyspace));
     if (!session.json) session.Print(KeyspaceText(keyspace));
   }

@@ -66,16 +66,22 @@ void Dump(Session& session, const NodeFlags& flags) {
   if (!node.ok()) return session.Fail(node.status(), Effect::kRead);
   const auto dump = node->NodeDump(session.keyspace, key);
   if (!dump.ok()) return session.Fail(dump.status(), Effect::kRead);
+  constexpr size_t kShownBytesMax = 200;
+  const bool shortens = session.terminal && !session.json && !session.wide;
+  const auto add_bytes = [&](Json& to, const std::string& name, const std::string& bytes) {
+    if (!shortens || bytes.size() <= kShownBytesMax) return AddBytes(to, name, bytes);
+    to[name] = "(" + HumanBytes(bytes.size()) + "; --wide shows it)";
+  };
   Json json;
   json["node"] = dump->node;
   AddBytes(json, "key", key);
   json["found"] = dump->found;
-  json["record_base64"] = ToBase64(dump->record);
+  add_bytes(json, "record_base64", ToBase64(dump->record));
   json["seen"] = dump->seen;
   json["versions"] = Json::array();
   for (const DumpedVersion& version : dump->versions) {
     Json one;
-    AddBytes(one, "value", version.value.bytes);
+    add_bytes(one, "value", version.value.bytes);
     one["dot"] = version.value.dot;
     one["expires_at"] = version.value.expires_at_ms == 0 ? Json(nullptr) : Json(version.value.expires_at_ms);
     one["write_id"] = version.write_id;

@@ -1,4 +1,4 @@
-// put, add, get, delete, locate.
+// put, add, get, touch, delete, locate, inspect.
 #include <CLI/CLI.hpp>
 #include <memory>
 
@@ -8,6 +8,7 @@
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/key_places.h"
 #include "client/cli/data/many_keys.h"
 
 namespace gyre::cli {
@@ -269,6 +270,17 @@ void Get(Session& session, Flags& flags) {
   PrintJson(session, key, ShownSiblings(*get, flags));
 }
 
+void Touch(Session& session, const Flags& flags) {
+  const std::string key = KeyOf(flags);
+  const std::chrono::milliseconds ttl = TtlOf(flags.ttl).value_or(std::chrono::milliseconds(0));
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  const auto state = client->Touch(key, ttl);
+  if (!state.ok()) return session.Fail(state.status(), Effect::kWrite);
+  Remember(session, key, state->context);
+  session.json ? PrintJson(session, key, *state) : PrintText(session, key, *state, /*siblings=*/false);
+}
+
 // A delete with a context spares the values that the context does not cover, and its reply does not list
 // them. Returns 0 if the read fails, because the delete itself has succeeded.
 size_t ValuesLeft(Client& client, const std::string& key, const DeleteResult& deleted) {
@@ -313,63 +325,6 @@ void Delete(Session& session, Flags& flags) {
   if (result->version != 0) json["version"] = result->version;
   if (left > 0) json["values_left"] = left;
   session.Print(json);
-}
-
-Json NodesJson(const std::vector<NodeStatus>& nodes) {
-  Json json = Json::array();
-  for (const NodeStatus& node : nodes) {
-    json.push_back({{"node", node.id},
-                    {"address", node.address},
-                    {"zone", node.zone},
-                    {"state", node.state},
-                    {"name", node.name}});
-    if (!node.region.empty()) json.back()["region"] = node.region;
-  }
-  return json;
-}
-
-TerminalTable ReplicaTable(const Location& location, bool wide) {
-  ClusterInfo known;
-  known.nodes = location.primaries;
-  known.nodes.insert(known.nodes.end(), location.fallbacks.begin(), location.fallbacks.end());
-  const NodeLabels labels(known, wide);
-  TerminalTable table = {.columns = {{"ROLE"}, {"NODE"}, {"ID"}, {"ADDRESS"}, {"STATE"}, {"ZONE"}}};
-  for (const NodeStatus& node : known.nodes) {
-    table.rows.push_back({table.rows.size() < location.primaries.size() ? "primary" : "fallback",
-                          labels.Name(node.id), labels.ShortId(node.id), node.address, node.state,
-                          node.zone.empty() ? "-" : node.zone});
-    if (!node.region.empty()) table.rows.back().emplace_back(node.region);
-  }
-  if (!known.nodes.empty() && !known.nodes.front().region.empty()) table.columns.push_back({"REGION"});
-  return table;
-}
-
-void Locate(Session& session, const Flags& flags) {
-  const std::string key = KeyOf(flags);
-  const auto location = session.Admin().Locate(session.keyspace, key);
-  if (!location.ok()) return session.Fail(location.status(), Effect::kRead);
-  if (session.json) {
-    Json json;
-    AddBytes(json, "key", key);
-    if (!location->partition.empty()) AddBytes(json, "partition", location->partition);
-    json["token"] = ToHex(location->token);
-    json["layout"] = location->layout_epoch;
-    json["preference_list"] = NodesJson(location->primaries);
-    json["fallbacks"] = NodesJson(location->fallbacks);
-    return session.Print(json);
-  }
-  session.Print("token " + ToHex(location->token) + "  layout " + std::to_string(location->layout_epoch) +
-                (location->partition.empty() ? "" : "  partition " + ShownKey(location->partition)));
-  if (session.terminal) return session.PrintTable(ReplicaTable(*location, session.wide));
-  const auto print = [&](const char* role, const std::vector<NodeStatus>& nodes) {
-    for (const NodeStatus& node : nodes) {
-      session.Print(std::string(role) + "  " + node.id + "  " + node.address + "  " + node.state +
-                    (node.zone.empty() ? "" : "  zone " + node.zone) +
-                    (node.region.empty() ? "" : "  region " + node.region));
-    }
-  };
-  print("primary ", location->primaries);
-  print("fallback", location->fallbacks);
 }
 
 }  // namespace
@@ -473,6 +428,22 @@ void AddKeyCommands(CLI::App& app, Session& session) {
   }
   {
     auto flags = std::make_shared<Flags>();
+    CLI::App* touch = app.add_subcommand("touch", "Renew a key's time to live, and print its value");
+    AddKey(*touch, *flags);
+    touch->add_option("--ttl", flags->ttl, "Expire the value after this long, such as 30m")
+        ->type_name("DURATION")
+        ->check(NotEmpty())
+        ->required();
+    Explain(*touch,
+            "It needs a linearizable keyspace. If the key was deleted or has expired, it stays absent, and "
+            "touch exits with 3.",
+            {{"Extend a session, in the linearizable keyspace \"locks\"",
+              "gyre -k locks put session/4711 ada --ttl 1m\n"
+              "gyre -k locks touch session/4711 --ttl 30m"}});
+    touch->callback([&session, flags] { Touch(session, *flags); });
+  }
+  {
+    auto flags = std::make_shared<Flags>();
     CLI::App* del = app.add_subcommand("delete", "Delete one or more keys");
     AddKeys(*del, *flags);
     del->add_option("--prefix", flags->prefix, "Delete all keys with this prefix, after confirmation")
@@ -503,7 +474,19 @@ void AddKeyCommands(CLI::App& app, Session& session) {
             "The primary nodes are the replicas of the key. While one of them is down, a fallback node "
             "stores its writes as hints, and delivers them later. The key need not exist.",
             {{"Find the replicas of a key", "gyre locate greeting"}});
-    locate->callback([&session, flags] { Locate(session, *flags); });
+    locate->callback([&session, flags] { Locate(session, KeyOf(*flags)); });
+  }
+  {
+    auto flags = std::make_shared<Flags>();
+    CLI::App* inspect =
+        app.add_subcommand("inspect", "Show a key's size, expiry and replicas, without its value");
+    AddKey(*inspect, *flags);
+    Explain(*inspect,
+            "It asks each replica for its copy, and then reads the key, which may repair a stale copy. With "
+            "TLS, only "
+            "an administrator sees the copies. It exits with 3 if the key has no value.",
+            {{"See whether all replicas have a key", "gyre inspect greeting"}});
+    inspect->callback([&session, flags] { Inspect(session, KeyOf(*flags)); });
   }
 }
 

@@ -23,30 +23,11 @@ struct WatchFlags {
   uint64_t limit = 0;
 };
 
-std::string WordOf(const WatchEvent& event) {
-  switch (event.kind) {
-    case WatchEvent::Kind::kReset:
-      return "reset";
-    case WatchEvent::Kind::kListed:
-      return "listed";
-    case WatchEvent::Kind::kStarted:
-      return "started";
-    case WatchEvent::Kind::kKey:
-      break;
-  }
-  return event.state.found() ? "put" : "delete";
-}
-
 // Text is escaped for a pipe, too. Otherwise a value with a line end could pass for another event.
 void PrintEvent(const Session& session, const WatchEvent& event) {
-  const bool of_key = event.kind == WatchEvent::Kind::kKey;
-  if (session.json) {
-    Json json = {{"event", WordOf(event)}};
-    if (of_key) AddKeyState(json, event.key, event.state);
-    return session.Print(json);
-  }
-  std::string line = WordOf(event);
-  if (of_key) line += "\t" + Escaped(event.key, /*keeps_layout=*/false);
+  if (session.json) return session.Print(notation::EventJson(event));
+  std::string line = notation::WordOf(event);
+  if (event.kind == WatchEvent::Kind::kKey) line += "\t" + Escaped(event.key, /*keeps_layout=*/false);
   for (const Value& value : event.state.values) line += "\t" + Escaped(value.bytes, /*keeps_layout=*/false);
   session.Print(line);
 }

@@ -148,6 +148,11 @@ class GYRE_EXPORT Client {
   /// 64-bit integer in decimal, and an absent key counts as 0. Fails with FAILED_PRECONDITION if the value is
   /// not such a number, and with OUT_OF_RANGE on overflow.
   absl::StatusOr<PutResult> Add(std::string key, int64_t delta, const AddOptions& options = {});
+  /// Makes a key of a linearizable keyspace expire after `ttl`, and returns its state, as a get would. A key
+  /// that is deleted or has expired stays absent. The key gets a new version. Needs the permissions to read
+  /// and to write. It is safe to repeat after any error.
+  absl::StatusOr<GetResult> Touch(std::string key, std::chrono::milliseconds ttl,
+                                  const TouchOptions& options = {});
   /// Gets each of `keys`, many at a time. Element i of the result is what Get would return for key i.
   ///
   /// At most 1,024 calls and about 16 MiB are under way at once. A key that was not sent gets CANCELLED after
@@ -214,6 +219,9 @@ class GYRE_EXPORT Client {
   void AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done);
   /// Starts an Add. Calls `done` exactly once, possibly before it returns.
   void AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done);
+  /// Starts a Touch. Calls `done` exactly once, possibly before it returns.
+  void AsyncTouch(std::string key, std::chrono::milliseconds ttl, const TouchOptions& options,
+                  Callback<GetResult> done);
   /// Fetches one page of a scan. `cursor` is the next_cursor of the page before; empty: from the start.
   void AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done);
   /// Fetches one page of a range, like AsyncScan. It has at most `limit` rows and at most 1,000. A shorter

@@ -132,6 +132,19 @@ struct AddOptions {
   /// ABORTED and changes nothing; ValueFound(status) then has the counter.
   std::optional<int64_t> lowest = {};
   std::optional<int64_t> highest = {};
+  /// Makes the add safe to repeat after an unknown outcome, also from another process: 16 random bytes. An
+  /// add with the same key, amount and write id counts once, and returns the first one's result. If the
+  /// replicas no longer remember whether they have seen it, its outcome is unknown (docs/using/limits.md,
+  /// "Retries").
+  std::string write_id = {};
+  /// Required with `write_id`, and the same in each repetition: the time of the first attempt, in
+  /// milliseconds since 1970. Take it from Client::ClusterTimeMs.
+  uint64_t first_sent_at_ms = 0;
+};
+/// Options for Client::Touch.
+struct TouchOptions {
+  std::string keyspace = {};
+  std::optional<std::chrono::milliseconds> timeout = {};
 };
 /// Options for Client::Scan.
 struct ScanOptions {

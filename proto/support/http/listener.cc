@@ -155,7 +155,8 @@ class Listener : public HttpListener {
     server_.set_pre_routing_handler(
         [handler = std::move(handler)](const httplib::Request& request, httplib::Response& response) {
           HttpAnswer answer = {.status = 404, .body = "only GET is served here\n"};
-          if (request.method == "GET" || request.method == "HEAD") {
+          // HAProxy's default health check uses OPTIONS.
+          if (request.method == "GET" || request.method == "HEAD" || request.method == "OPTIONS") {
             answer = handler({.path = request.path,
                               .query = {request.params.begin(), request.params.end()},
                               .host = request.get_header_value("Host"),

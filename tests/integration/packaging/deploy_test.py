@@ -12,7 +12,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, free_ports, run, wait_until
-from http_gateway import Gateway
+from http_gateway import Gateway, uuid7
 from secured import SecuredCluster
 from fronts import Front, Unsigned
 from losing import wait_status
@@ -148,12 +148,29 @@ class DebianPackages(unittest.TestCase):
     def test_the_http_gateway_runs_from_its_package_against_a_cluster_with_tls(self):
         root = os.path.join(self.directory, "http")
         output("dpkg", "-x", self.packages["gyre-http"], root)
-        with SecuredCluster(permissions=["shop default read+write"]) as cluster:
-            flags = cluster.authority.flags(cluster.authority.user("client", "shop"))
+        with SecuredCluster(permissions=["shop default read+write", "shop orders read+write+scan"]) as cluster:
+            cluster.create_keyspace("orders", n=3, conflict="linearizable", partition_until=b"/")
+            cluster.create_keyspace("hidden", n=3)
+            shop = cluster.authority.user("client", "shop")
+            flags = cluster.authority.flags(shop)
             with Gateway(cluster, *flags, through=["env", "--chdir", root], program="usr/bin/gyre-http") as gateway:
                 self.assertEqual(gateway.ask("PUT", "default/cart", b"milk").status, 200)
                 self.assertEqual(gateway.ask("GET", "default/cart").body, b"milk")
-                self.assertEqual(gateway.ask("GET", "default").status, 403)
+                self.assertEqual([gateway.ask("GET", path).status for path in ("default", "/v1/watch/default")], [403, 403])
+                keyspaces = gateway.ask("GET", "/v1/kv").json()["keyspaces"]
+                self.assertEqual([each["name"] for each in keyspaces], ["default", "orders"])
+                self.assertEqual(json.loads(cluster.cli("-o", "json", "keyspace", "list", user=shop).stdout), keyspaces)
+                with gateway.watch("orders/ada/1?from_now=true") as events:
+                    self.assertEqual(next(events)["event"], "started")
+                    results = gateway.batch("orders", [{"op": "put", "key": f"ada/{day}", "value": "7"} for day in (1, 2)])
+                    self.assertEqual(([each["status"] for each in results], next(events)["key"]), ([200, 200], "ada/1"))
+                self.assertEqual(gateway.ask("GET", "orders?prefix=ada/&reverse=true&limit=1").json()["rows"], [{"key": "ada/2", "value": "7"}])
+                self.assertEqual(gateway.ask("POST", "/v1/touch/orders/ada/1?ttl=1h").body, b"7")
+                key = {"Idempotency-Key": uuid7()}
+                self.assertEqual([gateway.ask("POST", "orders/ada/1?add=1", headers=key).json()["value"] for _ in range(2)], [8, 8])
+                self.assertEqual(gateway.ask("DELETE", "orders/ada/1", headers={"If-Match": "*"}).status, 200)
+            inspected = json.loads(cluster.cli("-o", "json", "inspect", "cart", user=shop).stdout)
+            self.assertEqual((inspected["values"], {each["copy"] for each in inspected["replicas"]}), ([{"bytes": 4, "ttl_ms": None}], {"forbidden"}))
 
     def test_manual_pages_are_clean(self):
         need("man")

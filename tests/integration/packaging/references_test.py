@@ -82,6 +82,7 @@ class References(GeneratedPages):
     def test_json_fields(self):
         """Many fields appear only in an incident, so the page is compared with the sources and not with a run."""
         sources = "".join(read(source) for source in (ROOT / "client/cli").rglob("*.cc") if source.name not in PRINT_NO_JSON)
+        sources += read("client/notation/notation.cc")
         printed = set(re.findall(r'(?:\{(?="\w+",)|\w\[|AddBytes\([^,]+, )"([a-z0-9_]+)"', sources)) - NO_FIELDS
         page = read("docs/using/json.md")
         self.assertEqual(printed - set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", page)))), set())

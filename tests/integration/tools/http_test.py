@@ -11,17 +11,17 @@ import socket
 import sys
 import unittest
 import urllib.parse
+import urllib.request
 
 import grpc
 import yaml
 
 from cases import ClusterTest
-from cluster import CALL_SECONDS, free_ports, kv_pb2, kv_pb2_grpc, run
-from http_gateway import PROGRAM, Gateway, receive, send
+from cluster import CALL_SECONDS, free_ports, kv_pb2, kv_pb2_grpc, run, wait_until
+from http_gateway import PROGRAM, Gateway, receive, send, uuid7
 from pages import blocks, read
 
 API = yaml.safe_load(read("client/http/openapi.yaml"))
-KEY_PATH, LIST_PATH = "/v1/kv/{keyspace}/{key}", "/v1/kv/{keyspace}"
 TYPES = {"string": str, "integer": int, "boolean": bool, "array": list, "object": dict}
 ALL_BYTES = bytes(range(256))
 
@@ -37,6 +37,14 @@ def resolved(node):
     return API["components"][section][name]
 
 
+def described_path(url):
+    """`url` begins with the keyspace, or with a slash."""
+    path, _, query = url.partition("?")
+    route, *names = (path if path.startswith("/") else "/v1/kv/" + path).split("/", 4)[2:]
+    names_key = route in ("kv", "touch") and (len(names) == 2 or "key=" in query)
+    return f"/v1/{route}" + "/{keyspace}" * bool(names) + "/{key}" * names_key
+
+
 def quoted(key):
     return urllib.parse.quote_from_bytes(key, safe="")
 
@@ -50,7 +58,7 @@ class Api(ClusterTest):
 
     def assert_conforms(self, value, schema):
         schema = resolved(schema)
-        if value is None and schema.get("nullable"):
+        if "type" not in schema or (value is None and schema.get("nullable")):
             return
         self.assertIs(type(value), TYPES[schema["type"]])
         self.assertIn(value, schema.get("enum", [value]))
@@ -66,8 +74,7 @@ class Api(ClusterTest):
         response = self.gateway.ask(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
         self.assertEqual(response.status, status, response.body)
         self.assertEqual(response.headers["X-Content-Type-Options"], "nosniff")
-        is_list = method == "GET" and "/" not in path.split("?")[0] and "key=" not in path
-        responses = API["paths"][LIST_PATH if is_list else KEY_PATH][method.lower()]["responses"]
+        responses = API["paths"][described_path(path)][method.lower()]["responses"]
         described = resolved(responses.get(str(status), responses["default"]))
         if str(status) not in responses:
             self.assertIn(str(status), described["description"])
@@ -80,7 +87,9 @@ class Api(ClusterTest):
         return response
 
     def test_the_parameters_are_those_of_the_openapi_file(self):
-        for path, url in ((KEY_PATH, "exact/described"), (LIST_PATH, "exact")):
+        self.cluster.create_keyspace("ordered", n=3, partition_until=b"/")
+        for url in ("exact/described", "ordered", "/v1/touch/exact/described", "/v1/batch/exact", "/v1/watch/exact"):
+            path = described_path(url)
             for method in {"get", "put", "delete", "post"} & set(API["paths"][path]):
                 described = list(map(resolved, API["paths"][path].get("parameters", []) + API["paths"][path][method]["parameters"]))
                 query = {each["name"]: str(each.get("example", each["schema"].get("default"))).lower()
@@ -89,12 +98,16 @@ class Api(ClusterTest):
                 full = f"{url}?{urllib.parse.urlencode(query)}"
                 with self.subTest(path=path, method=method):
                     self.ask(200, "PUT", "exact/described", b"1")
-                    self.ask(200, method.upper(), full)
+                    if "watch" not in url:
+                        self.ask(200, method.upper(), full, b"[]" if "batch" in url else None)
 
                     def taken(response):
                         return set(re.findall(r"[\w-]+", response.json()["error"]["message"].partition("; it takes ")[2]))
-                    self.assertEqual(taken(self.ask(400, method.upper(), full + "&unknown=1")) - {"key"}, set(query))
+                    self.assertEqual(taken(self.ask(400, method.upper(), full + "&unknown=1")) - {"key"}, set(query) - {"key"})
                     self.assertEqual(taken(self.ask(400, method.upper(), full, Gyre_Unknown="1")), headers)
+
+    def test_the_openapi_file_has_no_aliases(self):
+        self.assertEqual([event for event in yaml.parse(read("client/http/openapi.yaml")) if isinstance(event, yaml.AliasEvent)], [])
 
     def test_all_bytes_survive_in_keys_and_values(self):
         self.cluster.create_keyspace("bytes", n=3)
@@ -164,9 +177,160 @@ class Api(ClusterTest):
         self.assertEqual(self.ask(412, "PUT", "exact/leader", If_Match=second).json()["error"]["version"], 0)
 
         self.ask(200, "PUT", "default/leader", b"ada")
-        for method in ("GET", "PUT", "DELETE"):
-            self.assertIn(b"--conflict linearizable", self.ask(400, method, "default/leader", If_Match=first).body)
-        self.assertEqual(self.nodes[0].values(b"leader"), [b"ada"])
+        for method in ("PUT", "DELETE"):
+            for tags in (first, "*", '""'):
+                self.assertIn(b"--conflict linearizable", self.ask(400, method, "default/leader", If_Match=tags).body)
+        self.assertIn(b"linearizable", self.ask(412, "GET", "default/leader", If_Match=first).body)
+        self.assertEqual(self.ask(200, "GET", "default/leader", If_None_Match='""').body, b"ada")
+
+    def test_lists_of_tags_weak_tags_and_the_asterisk(self):
+        self.ask(412, "PUT", "exact/tagged", b"early", If_Match="*")
+        tag = self.ask(200, "PUT", "exact/tagged", b"first", If_None_Match='"1", "2"').headers["ETag"]
+        for tags in (f"W/{tag}", f'"a,b", {tag}', "*"):
+            self.ask(304, "GET", "exact/tagged", If_None_Match=tags)
+            self.ask(412, "PUT", "exact/tagged", If_None_Match=tags)
+        self.ask(412, "PUT", "exact/tagged", If_Match=f"W/{tag}")
+        self.assertEqual(self.ask(200, "GET", "exact/tagged", If_None_Match='""').body, b"first")
+        for headers in ({"If_Match": f'"1", {tag}'}, {"If_Match": "*"}, {"If_None_Match": tag}):
+            self.ask(200, "PUT", "exact/tagged", repr(headers), **headers)
+            self.assertEqual(self.ask(200, "GET", "exact/tagged").body.decode(), repr(headers))
+        self.ask(200, "DELETE", "exact/tagged", If_Match="*")
+        self.ask(412, "DELETE", "exact/tagged", If_Match="*")
+
+    def test_ranges(self):
+        self.cluster.create_keyspace("history", n=3, partition_until=b"/")
+        self.gateway.batch("history", [{"op": "put", "key": f"{user}/{day}", "value": ""} for user in ("ada", "bob") for day in range(6)])
+
+        def page(query):
+            reply = self.ask(200, "GET", "history?" + query).json()
+            return [row["key"] for row in reply["rows"]], reply.get("cursor")
+        keys, cursor = page("prefix=ada/&reverse=true&limit=2")
+        self.assertEqual(keys, ["ada/5", "ada/4"])
+        self.assertEqual(page("prefix=ada/&reverse=true&limit=2&cursor=" + cursor)[0], ["ada/3", "ada/2"])
+        self.assertEqual(page("from=bob/2&to=bob/4"), (["bob/2", "bob/3"], None))
+        self.assertIn(b"partition", self.ask(400, "GET", "default?reverse=true").body)
+
+    def test_a_batch_has_a_result_for_each_key(self):
+        version = self.ask(200, "PUT", "exact/b-old", b"old").json()["version"]
+        self.ask(200, "PUT", "exact/b-taken", b"\xff")
+        operations = [{"op": "put", "key": "b-new", "value_base64": "/w==", "ttl": "1h", "if_version": 0},
+                      {"op": "put", "key": "b-taken", "value": "mine", "if_version": 0},
+                      {"op": "delete", "key": "b-old", "if_version": version}, {"op": "get", "key": "b-absent"},
+                      {"op": "put", "key": "b-large", "value": "x" * ((1 << 20) + 1)}]
+        results = self.ask(200, "POST", "/v1/batch/exact", json.dumps(operations)).json()["results"]
+        self.assertEqual([result["status"] for result in results], [200, 412, 200, 200, 400])
+        results = self.ask(200, "POST", "/v1/batch/exact", json.dumps([{"op": "get", "key": each["key"]} for each in operations])).json()["results"]
+        self.assertEqual([[each["value_base64"] for each in result["values"]] for result in results], [["/w=="], ["/w=="], [], [], []])
+
+    def test_the_limits_of_a_batch(self):
+        puts = [{"op": "put", "key": f"many{number}", "value": "v"} for number in range(1001)]
+        self.assertIn(b"1000 operations", self.ask(400, "POST", "/v1/batch/default", json.dumps(puts)).body)
+        self.ask(404, "GET", "default/many0")
+        self.assertEqual([result["status"] for result in self.gateway.batch("default", puts[:1000])], [200] * 1000)
+        self.ask(200, "PUT", "default/megabyte", b"v" * 1_000_000)
+        statuses = [result["status"] for result in self.gateway.batch("default", [{"op": "get", "key": "megabyte"}] * 40)]
+        self.assertCountEqual(statuses, [200] * 16 + [429] * 24)
+
+    def test_batches_and_watches_stay_within_the_memory(self):
+        """The gateway cannot map more than 2 GiB. The batches ask for 20 GB, and the watch's reader takes nothing."""
+        gateway = self.enterContext(Gateway(self.cluster, "--memory-mib", "128", "--threads", "1", through=["prlimit", f"--as={2 << 30}"]))
+        self.cluster.create_keyspace("heavy", n=3)
+        self.assertEqual(gateway.ask("PUT", "heavy/big", b"v" * 1_000_000).status, 200)
+        for body in (b"[" * (16 << 20), b"[" + b"0," * (7 << 20) + b"0]", b"[{" + b'"op":"get",' * 1_000_000):
+            self.assertEqual(gateway.ask("POST", "/v1/batch/heavy", body).status, 400)
+        gets = json.dumps([{"op": "get", "key": "big"}] * 1000)
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            self.assertLessEqual(set(pool.map(lambda _: gateway.ask("POST", "/v1/batch/heavy", gets).status, range(20))), {200, 429})
+        with gateway.watch("heavy?from_now=true") as events:
+            self.assertEqual(next(events), {"event": "started"})
+            for number in range(100):
+                self.assertEqual(self.gateway.ask("PUT", f"heavy/{number}", b"v" * 500_000).status, 200)
+            wait_until("the gateway has given the reader up", lambda: gateway.metric("watches") == 0)
+        self.assertLess(gateway.peak_mib(), 512)
+        self.cluster.drop_keyspace("heavy")
+
+    def test_a_watch(self):
+        self.cluster.create_keyspace("watched", n=3)
+        self.ask(200, "PUT", "watched/a/1", b"old")
+        with self.gateway.watch("watched?prefix=a/") as events, self.gateway.watch("watched/b?from_now=true") as of_key:
+            listing = [next(events) for _ in range(3)]
+            self.assertEqual([event["event"] for event in listing], ["reset", "put", "listed"])
+            self.assert_conforms(listing[1], API["components"]["schemas"]["Event"])
+            self.assertEqual(next(of_key), {"event": "started"})
+            self.ask(200, "PUT", "watched/b", b"line\nbreak")
+            self.assertEqual(next(of_key)["values"][0]["value"], "line\nbreak")
+            self.ask(200, "DELETE", "watched/a/1")
+            self.assertEqual([(event["event"], event["key"]) for event in [next(events)]], [("delete", "a/1")])
+            self.cluster.drop_keyspace("watched")
+            self.assertEqual([(event["event"], event["code"]) for event in events][-1], ("error", "INVALID_ARGUMENT"))
+        self.assertIn(b"does not exist", self.ask(400, "GET", "/v1/watch/watched").body)
+
+    def test_a_watch_ends_with_its_reader_or_its_gateway(self):
+        with Gateway(self.cluster) as gateway:
+            with gateway.watch("default/quiet?from_now=true"):
+                self.assertEqual(gateway.metric("watches"), 1)
+            wait_until("the watch has ended", lambda: gateway.metric("watches") == 0)
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(gateway.url + "/v1/watch/default/quiet?from_now=true", timeout=30) as lines:
+                self.assertEqual([json.loads(next(lines))["event"] for _ in range(2)], ["started", "heartbeat"])
+                gateway.process.send_signal(signal.SIGTERM)
+                self.assertEqual(list(lines), [])
+            self.assertEqual(gateway.process.wait(CALL_SECONDS), 0)
+
+    def test_a_touch_renews_a_key_but_does_not_revive_it(self):
+        before = self.ask(200, "PUT", "exact/session?ttl=1m", b"ada").json()["expires_at"]
+        touched = self.ask(200, "POST", "/v1/touch/exact/session?ttl=1h")
+        self.assertEqual(touched.body, b"ada")
+        self.assertGreaterEqual(int(touched.headers["Gyre-Expires-At"]), before + 59 * 60_000)
+        read_again = self.ask(200, "GET", "exact/session")
+        for name in ("ETag", "Gyre-Expires-At", "Gyre-Context"):
+            self.assertEqual(read_again.headers[name], touched.headers[name])
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:
+            self.assertEqual(set(pool.map(lambda _: self.gateway.ask("POST", "/v1/touch/exact/session?ttl=1h").body, range(320))), {b"ada"})
+        self.ask(200, "DELETE", "exact/session")
+        self.ask(404, "POST", "/v1/touch/exact/session?ttl=1h")
+        self.ask(404, "GET", "exact/session")
+        self.ask(200, "PUT", "default/session", b"ada")
+        for key in ("session", "absent"):
+            self.assertIn(b"--conflict linearizable", self.ask(400, "POST", f"/v1/touch/default/{key}?ttl=1h").body)
+
+    def test_an_add_with_a_key_counts_once_through_any_gateway(self):
+        key = uuid7()
+        with Gateway(self.cluster) as other:
+            sums = [gateway.ask("POST", "exact/once?add=5", headers={"Idempotency-Key": key}).json()["value"] for gateway in (self.gateway, other) * 2]
+        self.assertEqual(sums, [5] * 4)
+        self.assertEqual(self.ask(200, "POST", "exact/once?add=-1", Idempotency_Key=key).json()["value"], 4)
+        self.assertEqual(self.ask(200, "POST", "exact/other?add=5", Idempotency_Key=key).json()["value"], 5)
+        for _ in range(70):  # The replicas remember 64 writes.
+            self.ask(200, "POST", "exact/once?add=0")
+        for unusable in (uuid7(seconds_ago=5), uuid7(seconds_ago=-3600)):
+            self.assertEqual(self.ask(504, "POST", "exact/once?add=1", Idempotency_Key=unusable).json()["error"]["outcome"], "unknown")
+        self.assertIn(self.gateway.ask("POST", "exact/once?add=5", headers={"Idempotency-Key": key}).status, (200, 504))
+        self.assertEqual(self.ask(200, "GET", "exact/once").body, b"4")
+
+    def test_a_refused_add_has_the_counter_and_its_expiry(self):
+        expires_at = self.ask(200, "POST", "exact/limit?add=2&ttl=1m").json()["expires_at"]
+        error = self.ask(409, "POST", "exact/limit?add=1&highest=2&ttl=1m", Idempotency_Key=uuid7()).json()["error"]
+        self.assertEqual((error["value"], error["expires_at"], error["outcome"]), (2, expires_at, "unchanged"))
+        self.assertEqual(self.ask(409, "POST", "exact/no-stock?add=-1&lowest=0").json()["error"]["value"], 0)
+
+    def test_the_keyspaces_are_those_of_the_command_line(self):
+        self.assertEqual(self.ask(200, "GET", "/v1/kv").json()["keyspaces"], json.loads(self.cluster.cli("-o", "json", "keyspace", "list").stdout))
+
+    def test_a_target_in_absolute_form(self):
+        for host, status in ((self.gateway.url, 404), ("http://shop.example", 403)):
+            with socket.create_connection(("127.0.0.1", self.gateway.port)) as client:
+                client.sendall(f"GET {host}/v1/kv/default/absent HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+                self.assertEqual(client.recv(12), b"HTTP/1.1 %d" % status)
+
+    def test_the_metrics_listener_serves_no_keys(self):
+        port, = free_ports(1)
+        self.ask(200, "PUT", "default/secret", b"v")
+        with Gateway(self.cluster, "--metrics-listen", f"127.0.0.1:{port}") as gateway:
+            self.assertIn("--metrics-listen", run([PROGRAM, "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--metrics-listen", f"127.0.0.1:{port}"]).stderr)
+            gateway.port = port
+            statuses = [gateway.ask(method, path, headers={"Host": "app-1.example"}).status
+                        for method, path in (("GET", "/metrics"), ("OPTIONS", "/"), ("GET", "default/secret"), ("GET", "/v1/kv"))]
+        self.assertEqual(statuses, [200, 200, 404, 404])
 
     def test_counters(self):
         self.assertEqual(self.ask(200, "POST", "exact/stock?add=5").json()["value"], 5)
@@ -218,8 +382,7 @@ class Api(ClusterTest):
         responses = map(receive, connections[100:])
         self.assertEqual({response.body for response in responses if response.status not in (200, 429)}, set())
         self.assertEqual(gateway.ask("PUT", "default/small", b"v").status, 200)
-        with open(f"/proc/{gateway.process.pid}/status", encoding="ascii") as status:
-            self.assertLess(int(re.search(r"VmHWM:\s*(\d+)", status.read())[1]) >> 10, 256)
+        self.assertLess(gateway.peak_mib(), 256)
 
     def test_a_unix_socket_outlives_a_kill(self):
         path = os.path.join(self.cluster.directory, "http.socket")
@@ -240,12 +403,14 @@ class Api(ClusterTest):
 
     def test_the_examples_of_the_manual(self):
         page = read("docs/using/http.md").replace("7405", str(self.gateway.port))
-        self.assertEqual(run([sys.executable, "-c", *blocks(page, "python")]).stdout, b"milk\n")
+        self.cluster.create_keyspace("settings", n=3)
+        self.ask(200, "PUT", "settings/theme", b"dark")
+        self.assertEqual([run([sys.executable, "-c", code]).stdout for code in blocks(page, "python")], [b"milk\n", b"theme dark\n"])
         sidecar, = yaml.safe_load(*blocks(page, "yaml"))["initContainers"]
         self.assertEqual(run([PROGRAM, *sidecar["command"][1:], "--help"]).code, 0)
         if not shutil.which("node"):
             self.skipTest("there is no Node here")
-        self.assertEqual(run(["node", "--input-type=module", "-e", *blocks(page, "js")]).stdout, b"milk\n")
+        self.assertEqual([run(["node", "--input-type=module", "-e", code]).stdout for code in blocks(page, "js")], [b"milk\n", b"theme dark\n"])
 
 
 class ServiceConfig(unittest.TestCase):
