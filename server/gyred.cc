@@ -385,7 +385,7 @@ absl::Status RunningNode::Serve() {
   recorder_.Restart();
   HttpListener::Handler console;
   if (certificate_ == nullptr) {  // with TLS only operators are told
-    console_ = Console::Make({.endpoints = {config_.listen.client}});
+    console_ = Console::Make({.endpoints = {config_.listen.client}, .served_by = ToString(identity_.node())});
     console = [this](const HttpRequest& request) { return console_->Serve(request); };
   }
   http_.Ask({.console = console,

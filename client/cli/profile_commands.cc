@@ -76,18 +76,15 @@ void ListProfiles(Session& session) {
   const auto profiles = ReadProfiles(ProfilesPath());
   if (!profiles.ok()) return session.FailUsage(std::string(profiles.status().message()));
   Json all = Json::array();
-  Table rows = {{" ", "NAME", "ENDPOINTS", "KEYSPACE", "TLS"}};
+  Table table = {{{" "}, {"NAME"}, {"ENDPOINTS"}, {"KEYSPACE"}, {"TLS"}}};
   for (const auto& [name, profile] : profiles->by_name) {
     all.push_back(ProfileJson(*profiles, name, profile));
-    rows.push_back({name == profiles->current ? "*" : " ", name, WithCommas(profile.endpoints),
-                    profile.keyspace.empty() ? "-" : profile.keyspace, profile.ca.empty() ? "-" : "yes"});
+    table.rows.push_back({name == profiles->current ? "*" : " ", name, WithCommas(profile.endpoints),
+                          OrDash(profile.keyspace), profile.ca.empty() ? "-" : "yes"});
   }
   if (session.json) return session.Print(all);
-  if (!session.terminal) return session.Print(rows);
-  if (all.empty()) return session.Narrate("there are no profiles yet; gyre profile add saves one");
-  TerminalTable table;
-  for (const std::string& title : rows.front()) table.columns.push_back({title});
-  for (size_t i = 1; i < rows.size(); ++i) table.rows.emplace_back(rows[i].begin(), rows[i].end());
+  if (session.terminal && all.empty())
+    return session.Narrate("there are no profiles yet; gyre profile add saves one");
   session.PrintTable(std::move(table));
 }
 
@@ -97,12 +94,12 @@ void Show(Session& session, const std::string& name) {
   const auto found = profiles->by_name.find(name);
   if (found == profiles->by_name.end()) return session.FailUsage(NoProfile(*profiles, name));
   if (session.json) return session.Print(ProfileJson(*profiles, name, found->second));
-  Table rows = {{"endpoints", WithCommas(found->second.endpoints)}};
+  Table table = {{}, {{"endpoints", WithCommas(found->second.endpoints)}}};
   for (const ProfileText& member : kProfileTexts) {
     if (const std::string& text = found->second.*member.text; !text.empty())
-      rows.push_back({member.name, text});
+      table.rows.push_back({member.name, text});
   }
-  session.Print(rows);
+  session.PrintTable(std::move(table));
 }
 
 }  // namespace

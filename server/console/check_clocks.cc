@@ -23,7 +23,8 @@ void CheckOffsets(Checkup& checkup) {
   Nodes agreeing = up;
   std::erase_if(agreeing, [&](const v1::Node* node) { return std::ranges::count(nodes, node) > 0; });
   const bool is_outvoted = 2 * agreeing.size() > up.size();
-  const auto describe = [&](const v1::Node& node) {
+  const auto describe = [&](const v1::Node&) {
+    const v1::Node& node = *nodes.front();
     const auto offset_ms = static_cast<int64_t>(checkup.Metric(node, "gyre_clock_offset_seconds") * 1000);
     Finding finding = {
         .cause = node.id() + " is " + HumanDuration(std::abs(offset_ms)) +
@@ -39,8 +40,9 @@ void CheckOffsets(Checkup& checkup) {
     finding.steps[0].text = "Synchronise the clocks of all nodes, as in:";
     return finding;
   };
-  checkup.Add("clock", nodes, is_outvoted ? "has a wrong clock" : "disagrees with others on the time",
-              is_outvoted ? "have wrong clocks" : "disagree with others on the time", describe);
+  checkup.Add("clock", is_outvoted || nodes.empty() ? nodes : up,
+              is_outvoted ? "has a wrong clock" : "disagrees with others on the time",
+              is_outvoted ? "have wrong clocks" : "disagree on the time", describe);
 }
 
 void CheckUnverified(Checkup& checkup) {

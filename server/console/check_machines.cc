@@ -239,7 +239,7 @@ void CheckSharedMachines(Checkup& checkup) {
        .nodes = {found.nodes().begin(), found.nodes().end()}});
 }
 
-// A held lock or a mistyped call is an error, too, but no fault of the cluster.
+// A mistyped call is an error, too, but no fault of the cluster.
 bool FailsByItsOwnFault(const History::Point& rates) {
   float calls = 0;
   float faults = 0;
@@ -277,24 +277,6 @@ void CheckCalls(Checkup& checkup) {
   });
 }
 
-void CheckPastErrors(Checkup& checkup) {
-  Nodes nodes = checkup.With("calls_failed");
-  std::erase_if(nodes, [&](const v1::Node* node) { return checkup.Names("errors", *node); });
-  checkup.Add(
-      "past-errors", nodes, "had a burst of errors", "had bursts of errors",
-      [&](const v1::Node& node) -> Finding {
-        return {
-            .severity = Severity::kNote,
-            .cause = "Within the last minute, over 5% of the calls in a ten-second period failed.",
-            .impact = "A write that ended with UNKNOWN or DEADLINE_EXCEEDED may have taken effect.",
-            .steps =
-                {{"Unmet conditions and invalid requests count, too. Read the clients' errors, or the log:",
-                  {LogCommand(checkup.survey, node)}}},
-            .runbook = "Slow or failing calls",
-            .since_ms = checkup.SinceMs(nodes, "calls_failed")};
-      });
-}
-
 }  // namespace
 
 void CheckMachines(Checkup& checkup) {
@@ -303,7 +285,6 @@ void CheckMachines(Checkup& checkup) {
   CheckPastDamage(checkup);
   CheckCertificates(checkup);
   CheckCalls(checkup);
-  CheckPastErrors(checkup);
   CheckSymptoms(checkup);
   CheckSharedMachines(checkup);
 }

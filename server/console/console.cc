@@ -1,6 +1,7 @@
 // The console's routes, and the thread that surveys the cluster while somebody looks.
 #include "server/console/console.h"
 
+#include <absl/strings/escaping.h>
 #include <absl/synchronization/mutex.h>
 #include <absl/time/clock.h>
 #include <algorithm>
@@ -57,7 +58,8 @@ class RunningConsole final : public Console {
   HttpAnswer Serve(const HttpRequest& request) override {
     const absl::StatusOr<std::string> path = AdmittedPath(request, options_.token);
     if (!path.ok()) return {403, std::string(path.status().message()) + "\n"};
-    if (*path == "api/locate") return Locate(Parameter(request, "keyspace"), Parameter(request, "key"));
+    if (*path == "api/locate")
+      return Locate(Parameter(request, "keyspace"), Parameter(request, "key_base64"));
     if (*path == "api/history" && request.query.contains("node"))
       return HistoryOf(Parameter(request, "node"));
     if (!path->empty() && !path->starts_with("api/")) return FileAt(*path);
@@ -90,7 +92,10 @@ class RunningConsole final : public Console {
     return AsJson(document_);
   }
 
-  HttpAnswer Locate(const std::string& keyspace, const std::string& key) {
+  // With percent signs, a long key would exceed the limit for a URL.
+  HttpAnswer Locate(const std::string& keyspace, const std::string& key_base64) {
+    std::string key;
+    if (!absl::WebSafeBase64Unescape(key_base64, &key)) return {400, "the key is not valid base64\n"};
     absl::ReleasableMutexLock lock(&mutex_);
     const auto& keyspaces = survey_.status.topology().keyspaces();
     if (std::none_of(keyspaces.begin(), keyspaces.end(),
@@ -104,7 +109,9 @@ class RunningConsole final : public Console {
     request.set_key(key);
     v1::LocateReply reply;
     const grpc::Status status = questions_.Locate(endpoint, request, reply);
-    return status.ok() ? AsJson(LocationDocument(reply)) : HttpAnswer{502, status.error_message()};
+    if (!status.ok()) return {502, status.error_message()};
+    const absl::MutexLock again(&mutex_);
+    return AsJson(LocationDocument(survey_, keyspace, reply));
   }
 
   // By its id: a browser cannot make the console call an address of its choice.
@@ -129,7 +136,7 @@ class RunningConsole final : public Console {
       if (AskStatus()) AskNodes();
       const absl::MutexLock lock(&mutex_);
       document_ms_ = NowMs();
-      document_ = ClusterDocument(survey_, document_ms_, options_.flags, pass.expires_s);
+      document_ = ClusterDocument(survey_, document_ms_, options_.flags, pass.expires_s, options_.served_by);
       wanted_ = false;
       // A round costs what the cluster is large, and so does the rest after it.
       mutex_.AwaitWithTimeout(absl::Condition(&stopping_),

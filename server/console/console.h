@@ -29,7 +29,8 @@ class Console {
     // empty, anybody may look, so keys are shown only by their positions on the ring.
     std::string token;
     bool only_endpoints =
-        false;  // no other member is asked for the status, since it may be in another region
+        false;                   // no other member is asked for the status, since it may be in another region
+    std::string served_by = {};  // the id of the node that serves the page, if one does
   };
 
   static std::unique_ptr<Console> Make(Options options);

@@ -8,6 +8,7 @@
 #include "ring/partition.h"
 #include "ring/replication.h"
 #include "server/console/health.h"
+#include "server/console/quorums.h"
 
 namespace gyre {
 namespace {
@@ -67,7 +68,6 @@ void AddReport(const NodeReport& report, Json& json) {
     if (series.starts_with("errors/") && value > 0)
       json["errors"][series.substr(series.find('/') + 1)] = value;
   }
-  if (report.moves) json["moves"] = MovesOf(*report.moves);
 }
 
 Json NodeOf(const v1::Node& node, int64_t told_ms) {
@@ -83,24 +83,20 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   json["member"] = node.member();
   json["step"] = node.step();
   json["keys"] = facts.keys();
-  json["bytes"] = facts.bytes();
+  json["occupied_bytes"] = facts.occupied_bytes();
   json["hints_held"] = facts.hints_held();
   json["collectible"] = facts.collectible();
   json["unequal"] = facts.unequal_ranges();
   json["version"] = facts.version();
   if (node.given_up()) json["given_up"] = true;
-  if (facts.abstains() || facts.layout_vote_lost()) json["no_vote"] = true;
   if (facts.filling()) json["filling"] = true;
-  if (facts.closed()) json["closed"] = true;
   if (facts.dropping()) json["dropping"] = true;
-  if (facts.damaged() || facts.compactions_stopped()) json["damaged"] = true;
   if (facts.rows_healed() > 0) json["healed"] = facts.rows_healed();
   if (facts.scrubbed_ms() > 0) json["scrubbed_ms"] = facts.scrubbed_ms();
-  if (!facts.refuses_writes().empty()) json["refuses"] = facts.refuses_writes();
   return json;
 }
 
-Json NodesOf(const Survey& survey) {
+Json NodesOf(const Survey& survey, const health::Health& health) {
   const v1::Topology& topology = survey.status.topology();
   std::map<std::string, uint64_t> owed;
   for (const v1::Node& holder : topology.nodes()) {
@@ -110,6 +106,9 @@ Json NodesOf(const Survey& survey) {
   for (int i = 0; i < topology.nodes_size(); ++i) {
     const v1::Node& node = topology.nodes(i);
     Json& json = nodes.emplace_back(NodeOf(node, survey.status_ms));
+    const health::NodeState state = health.StateOf(node.id());
+    json["word"] = state.word;
+    json["severity"] = state.severity ? health::NameOf(*state.severity) : "healthy";
     json["hints_owed"] = owed[node.id()];
     if (topology.regions_size() > 1) json["region"] = node.region();
     if (i < survey.status.shares_size()) {
@@ -117,7 +116,10 @@ Json NodesOf(const Survey& survey) {
       json["replicated"] = survey.status.shares(i).replicated();
     }
     const auto report = survey.reports.find(node.id());
-    if (report != survey.reports.end() && node.state() == v1::Node::UP) AddReport(report->second, json);
+    if (report == survey.reports.end()) continue;
+    if (node.state() == v1::Node::UP) AddReport(report->second, json);
+    const std::optional<v1::MovesReply>& moves = report->second.moves;
+    if (moves && moves->layout_epoch() == topology.layout_epoch()) json["moves"] = MovesOf(*moves);
   }
   return nodes;
 }
@@ -158,7 +160,16 @@ Json ReplicasOf(const v1::Replicas& replicas) {
   return replicas.has_count() ? Json(replicas.count()) : Json(v1::Replicas::Name_Name(replicas.name()));
 }
 
+// How many copies of a key the survey's rows count, on average.
+double CountedCopies(const Survey& survey, const Copies& copies) {
+  const std::vector<double> fractions = survey.CopiesLeft(copies, Survey::CountsRowsOf);
+  double mean = 0;
+  for (size_t left = 0; left < fractions.size(); ++left) mean += static_cast<double>(left) * fractions[left];
+  return mean;
+}
+
 Json KeyspacesOf(const Survey& survey) {
+  std::map<Copies, double> copies;  // Most keyspaces share their rules, and a large ring has 100,000 arcs.
   std::map<std::string_view, double> calls;
   for (const v1::Node& node : survey.status.topology().nodes()) {
     const auto report = survey.reports.find(node.id());
@@ -172,7 +183,9 @@ Json KeyspacesOf(const Survey& survey) {
     json["n"] = keyspace.n();
     json["r"] = ReplicasOf(keyspace.r());
     json["w"] = ReplicasOf(keyspace.w());
-    if (survey.ring) json["copies"] = Replication(*survey.ring, CopiesOfWire(keyspace)).copies();
+    const auto [known, is_new] = copies.try_emplace(CopiesOfWire(keyspace));
+    if (is_new) known->second = CountedCopies(survey, known->first);
+    json["copies"] = known->second;
     if (survey.status.topology().regions_size() > 1) {
       json["by_region"] = CopiesText(RegionCopiesOfWire(keyspace));
       json["quorums"] = keyspace.local_quorums() ? "local" : "global";
@@ -228,13 +241,14 @@ class Ranking {
 }  // namespace
 
 std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vector<std::string>& flags,
-                            int64_t expires_s) {
+                            int64_t expires_s, const std::string& served_by) {
   const v1::Topology& topology = survey.status.topology();
   Json json;
   json["now_ms"] = now_ms;
   json["status_ms"] = survey.status_ms;
   json["error"] = survey.error;
   json["flags"] = flags;
+  json["served_by"] = served_by;
   json["expires_s"] = expires_s;
   json["endpoint"] = survey.endpoint;
   json["id"] = ToString(Token{topology.cluster_id()});
@@ -242,8 +256,9 @@ std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vec
   json["moving"] = topology.active_layouts() > 1;
   json["converged"] = survey.status.converged();
   json["rebalance_waits_for"] = survey.status.rebalance_waits_for();
-  json["health"] = HealthJson(health::HealthOf(survey, now_ms, expires_s));
-  json["nodes"] = NodesOf(survey);
+  const health::Health health = health::HealthOf(survey, now_ms, expires_s);
+  json["health"] = HealthJson(health);
+  json["nodes"] = NodesOf(survey, health);
   json["keyspaces"] = KeyspacesOf(survey);
   const v1::StableCut& cut = survey.status.stable_cut();
   if (cut.has_lag_ms()) json["cut_lag_ms"] = cut.lag_ms();
@@ -314,13 +329,20 @@ std::string HistoryDocument(const v1::History& history) {
   return TextOf(json);
 }
 
-std::string LocationDocument(const v1::LocateReply& location) {
+std::string LocationDocument(const Survey& survey, const std::string& keyspace,
+                             const v1::LocateReply& location) {
   Json json;
   json["token"] = ToString(Token{location.token()});
   json["partition_base64"] = absl::Base64Escape(location.partition());
   json["primaries"] = json["fallbacks"] = Json::array();
   for (const v1::Node& node : location.primaries()) json["primaries"].push_back(node.id());
   for (const v1::Node& node : location.fallbacks()) json["fallbacks"].push_back(node.id());
+  const auto& keyspaces = survey.status.topology().keyspaces();
+  const auto found = std::ranges::find(keyspaces, keyspace, &v1::Keyspace::name);
+  if (!survey.other_ring || found == keyspaces.end()) return TextOf(json);
+  const Replication old(*survey.other_ring, health::OldCopiesOf(*found, survey.status));
+  for (const MemberIndex index : old.HoldersOf(Token{location.token()}))
+    json["old_primaries"].push_back(ToString(survey.other_ring->members()[index].id));
   return TextOf(json);
 }
 

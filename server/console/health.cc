@@ -83,15 +83,24 @@ std::string FailuresTolerated(const Checkup& checkup, size_t members) {
                        : absl::StrCat(" Tolerates ", failures, " node failures.");
 }
 
-}  // namespace
-
-const char* NameOf(Severity severity) {
-  constexpr const char* kNames[] = {"note", "warning", "recovering", "degraded", "unavailable"};
-  return kNames[static_cast<size_t>(severity)];
+NodeState StateOf(const Checkup& checkup, const v1::Node& node) {
+  using enum Severity;
+  const v1::NodeFacts& facts = node.facts();
+  if (node.given_up()) return {"given up", kUnavailable};
+  if (!node.member()) return {IsUp(node) ? "not added" : "gone", kNote};
+  if (!IsUp(node)) return {RefusesWrites(node) ? "read-only" : "down", kUnavailable};
+  if (facts.closed()) return {"closed", kUnavailable};
+  if (RefusesWrites(node)) return {"read-only", kWarning};
+  if (IsDamaged(node)) return {"damaged", kWarning};
+  if (facts.filling()) return {"refilling", kWarning};
+  if (facts.abstains() || facts.layout_vote_lost()) return {"no vote", kWarning};
+  if (!facts.stop_claimed_by().empty()) return {"may stop", kWarning};
+  if (!checkup.ReportOf(node).error.empty()) return {"no answer", kWarning};
+  if (!checkup.Stays(node)) return {"leaving", kNote};
+  return {};
 }
 
-Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
-  Checkup checkup = {survey, now_ms, own_expiry_s};
+Health Judge(Checkup& checkup) {
   if (checkup.topology().layout_epoch() == 0) return NotFormed(checkup);
   CheckRegions(checkup);  // It comes first, because the others leave out the nodes that it has named.
   CheckReplicas(checkup);
@@ -129,6 +138,22 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
                                 : HumanCount(up.size()) + " of " + HumanCount(members.size(), "node") +
                                       (up.size() == 1 ? " is up" : " are up");
   return {verdict, Sentence(verdict + ": " + count) + claim, std::move(checkup.findings), std::move(regions)};
+}
+
+}  // namespace
+
+const char* NameOf(Severity severity) {
+  constexpr const char* kNames[] = {"note", "warning", "recovering", "degraded", "unavailable"};
+  return kNames[static_cast<size_t>(severity)];
+}
+
+Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
+  Checkup checkup = {survey, now_ms, own_expiry_s};
+  Health health = Judge(checkup);
+  for (const v1::Node& node : checkup.topology().nodes()) {
+    if (NodeState state = StateOf(checkup, node); state.severity) health.states[node.id()] = std::move(state);
+  }
+  return health;
 }
 
 }  // namespace gyre::health

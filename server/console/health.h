@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,13 +55,22 @@ struct RegionHealth {
   std::string loss;               // A sentence: what its loss would stop.
 };
 
+// The most serious thing that there is to say of a node: docs/operating/status.md, "Node states".
+struct NodeState {
+  std::string word = "up";
+  std::optional<Severity> severity = {};  // kNote, kWarning or kUnavailable. Unset if the node is simply up.
+};
+
 struct Health {
   // "healthy", "recovering", "degraded" or "unavailable". It is "checking" in place of "healthy" while the
   // survey has yet to ask some member.
   std::string verdict;
-  std::string summary;                     // "Healthy: 3 of 3 nodes are up. Any one may fail."
-  std::vector<Finding> findings;           // The worst comes first.
-  std::vector<RegionHealth> regions = {};  // Empty unless there are several.
+  std::string summary;                           // "Healthy: 3 of 3 nodes are up. Any one may fail."
+  std::vector<Finding> findings;                 // The worst comes first.
+  std::vector<RegionHealth> regions = {};        // Empty unless there are several.
+  std::map<std::string, NodeState> states = {};  // By id, of the nodes that are not simply up.
+
+  NodeState StateOf(const std::string& id) const { return states.contains(id) ? states.at(id) : NodeState{}; }
 };
 
 // `now_ms` is on the survey's clock. `own_expiry_s` is the Unix time at which the caller's certificate

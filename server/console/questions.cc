@@ -79,7 +79,7 @@ std::vector<Questions::OfNode> QuestionsFor(const Survey& survey, std::span<cons
         {.id = node.id(),
          .address = node.id() == survey.status.topology().answered_by() ? survey.endpoint : node.address(),
          .history_after_ms = report == survey.reports.end() ? 0 : report->second.last_ms,
-         .with_moves = !node.step().empty()});
+         .with_moves = !node.step().empty() || node.facts().filling()});
   }
   return asked;
 }
@@ -93,7 +93,8 @@ void TakeAnswers(std::vector<Questions::OfNode> asked, int64_t now_ms, Survey& s
       report.error = "gRPC status " + std::to_string(node.status.error_code());
     if (!node.stats.node().empty() && node.stats.node() != node.id)
       report.error = "another node answers there";
-    report.moves = node.moves_status.ok() ? std::optional(std::move(node.moves)) : std::nullopt;
+    if (!node.with_moves) report.moves.reset();
+    if (node.moves_status.ok()) report.moves = std::move(node.moves);
     if (report.error.empty()) survey.TakeStats(node.id, std::move(node.stats), now_ms);
   }
 }

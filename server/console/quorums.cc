@@ -150,14 +150,6 @@ Quorums DuringRebalance(Quorums next, Quorums old, const Survey& survey) {
   return next;
 }
 
-// The same as now, unless a rebalance changes them.
-Copies OldCopiesOf(const v1::Keyspace& keyspace, const v1::ClusterStatusReply& status) {
-  const auto old = std::ranges::find(status.other_keyspaces(), keyspace.id(), &v1::Keyspace::id);
-  if (old != status.other_keyspaces().end()) return CopiesOfWire(*old);
-  const auto old_n = status.other_n().find(keyspace.name());
-  return old_n == status.other_n().end() ? CopiesOfWire(keyspace) : Copies(old_n->second);
-}
-
 Quorums QuorumsOfKeyspace(const Survey& survey, const v1::Keyspace& keyspace, const Copies& old_copies) {
   const v1::Topology& topology = survey.status.topology();
   const ReplicaCount r = RuleOf(keyspace.r()), w = RuleOf(keyspace.w());
@@ -193,6 +185,13 @@ Quorums QuorumsOfKeyspace(const Survey& survey, const v1::Keyspace& keyspace, co
 }
 
 }  // namespace
+
+Copies OldCopiesOf(const v1::Keyspace& keyspace, const v1::ClusterStatusReply& status) {
+  const auto old = std::ranges::find(status.other_keyspaces(), keyspace.id(), &v1::Keyspace::id);
+  if (old != status.other_keyspaces().end()) return CopiesOfWire(*old);
+  const auto old_n = status.other_n().find(keyspace.name());
+  return old_n == status.other_n().end() ? CopiesOfWire(keyspace) : Copies(old_n->second);
+}
 
 std::vector<Quorums> QuorumsOf(const Survey& survey) {
   if (!survey.ring) return {};

@@ -42,6 +42,9 @@ inline bool IsDamaged(const v1::Node& node) {
   return node.facts().damaged() || node.facts().compactions_stopped();
 }
 
+// The same as now, unless a rebalance changes them.
+Copies OldCopiesOf(const v1::Keyspace& keyspace, const v1::ClusterStatusReply& status);
+
 // One for each keyspace, or none without a ring. During a rebalance, each figure is the worse one of the
 // placements that calls use. With regions, it is the worst of those that can be reached. A region that is cut
 // off may well serve its clients, so it counts only for `exposed` and `fails_in`.

@@ -71,7 +71,7 @@ bool Survey::TakeStatus(v1::ClusterStatusReply reply, bool brief, int64_t now_ms
   for (v1::Node& node : *reply.mutable_topology()->mutable_nodes()) {
     known.insert(node.id());
     for (const v1::KeyspaceRows& held : node.facts().rows()) {
-      if (brief || !node.member()) break;
+      if (brief || !CountsRowsOf(node)) break;
       v1::KeyspaceRows& all = rows[held.keyspace()];
       all.set_rows(all.rows() + held.rows());
       all.set_bytes(all.bytes() + held.bytes());
@@ -111,13 +111,17 @@ void Survey::TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_
     const double more = report.answered_ms == 0 ? 0 : std::max(total - before[keyspace].total, 0.0);
     report.calls[keyspace] = {total, more / seconds};
   }
-  const v1::History told = std::move(*reply.mutable_history());
+  v1::History told = std::move(*reply.mutable_history());
   reply.clear_history();
   if (reply.hot_keys_size() > kKeysKept)
     reply.mutable_hot_keys()->DeleteSubrange(kKeysKept, reply.hot_keys_size() - kKeysKept);
   report.stats = std::move(reply);
   report.answered_ms = now_ms;
   if (told.at_ms().empty()) return;
+  // Its sum shows how many nodes each point of the cluster's history covers.
+  v1::History::Series& nodes = *told.add_series();
+  nodes.set_name("nodes");
+  nodes.mutable_values()->Resize(told.at_ms_size(), 1);
   if (!ClockIsOff(report)) {
     history.Merge(told);
     report.last_ms = *told.at_ms().rbegin();

@@ -20,8 +20,8 @@ struct NodeReport {
   int64_t answered_ms = 0;   // 0: never
   std::string error;         // of the last question
   v1::NodeStatsReply stats;  // without history, most labelled counters and all but the hottest keys
-  std::optional<v1::MovesReply> moves;
-  History::Point last;  // the newest point of its history
+  std::optional<v1::MovesReply> moves;  // It stays while the node does not answer.
+  History::Point last;                  // the newest point of its history
   uint64_t last_ms = 0;
   struct Calls {
     double total = 0;
@@ -34,6 +34,9 @@ struct Survey {
   // A round asks so many nodes, so that it costs the same in a cluster of any size.
   static constexpr size_t kNodesPerRound = 16;
   static constexpr int kKeysKept = 16;
+
+  // A node that refills has only some of its rows, which would look like a loss.
+  static bool CountsRowsOf(const v1::Node& node) { return node.member() && !node.facts().filling(); }
 
   // Whether the next status may be a brief one.
   bool BriefWillDo(int64_t now_ms) const;
@@ -57,7 +60,7 @@ struct Survey {
   int64_t whole_ms = 0;                       // when it last came with them
   std::optional<Ring> ring;                   // its members are the first nodes of `status`
   std::optional<Ring> other_ring;             // the second placement during a rebalance, if it is known
-  std::map<uint32_t, v1::KeyspaceRows> rows;  // by keyspace, of all members together
+  std::map<uint32_t, v1::KeyspaceRows> rows;  // by keyspace, of all nodes that count
   std::map<std::string, NodeReport> reports;  // by node
   History history;
 };

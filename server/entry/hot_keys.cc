@@ -2,6 +2,7 @@
 #include "server/entry/hot_keys.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 
 namespace gyre {
@@ -14,6 +15,12 @@ bool IsSampled(uint64_t n) {
   return (n ^ (n >> 31)) % HotKeys::kSampleEvery == 0;
 }
 
+void SortHottestFirst(HotKeys::Report& report) {
+  std::sort(report.keys.begin(), report.keys.end(), [](const HotKeys::Hot& a, const HotKeys::Hot& b) {
+    return std::tie(b.calls, a.keyspace, a.key) < std::tie(a.calls, b.keyspace, b.key);
+  });
+}
+
 }  // namespace
 
 bool HotKeys::Samples() { return IsSampled(calls_.fetch_add(1, std::memory_order_relaxed)); }
@@ -22,16 +29,6 @@ void HotKeys::Forget() {
   absl::MutexLock lock(&mutex_);
   counts_.clear();
   sampled_ = 0;
-  until_halved_ = kHalveAfter;
-}
-
-void HotKeys::Note(const Call& call) {
-  if (!Samples()) return;
-  std::visit(
-      [this](const auto& one) {
-        if constexpr (requires { one.key; }) Add(one.keyspace, one.key);
-      },
-      call);
 }
 
 void HotKeys::Add(const std::string& keyspace, const std::string& key) {
@@ -52,16 +49,6 @@ void HotKeys::Add(const std::string& keyspace, const std::string& key) {
     counts_.erase(least);
     counts_.emplace(std::move(name), Count{.calls = before + 1, .too_many = before});
   }
-  if (--until_halved_ == 0) Halve();
-}
-
-void HotKeys::Halve() {
-  until_halved_ = kHalveAfter;
-  sampled_ /= 2;
-  for (auto& [key, count] : counts_) {
-    count.calls /= 2;
-    count.too_many /= 2;
-  }
 }
 
 HotKeys::Report HotKeys::Look() const {
@@ -76,10 +63,38 @@ HotKeys::Report HotKeys::Look() const {
                              .too_many = count.too_many * kSampleEvery});
     }
   }
-  std::sort(report.keys.begin(), report.keys.end(), [](const Hot& a, const Hot& b) {
-    return std::tie(b.calls, a.keyspace, a.key) < std::tie(a.calls, b.keyspace, b.key);
-  });
+  SortHottestFirst(report);
   return report;
+}
+
+void RecentHotKeys::Note(const Call& call, Micros now) {
+  const int64_t number = now.value / kPeriod.value;
+  Period& period = periods_[static_cast<size_t>(number) % 2];
+  if (!period.keys.Samples()) return;
+  if (period.number.exchange(number) != number) period.keys.Forget();
+  std::visit(
+      [&](const auto& one) {
+        if constexpr (requires { one.key; }) period.keys.Add(one.keyspace, one.key);
+      },
+      call);
+}
+
+HotKeys::Report RecentHotKeys::Look(Micros now) const {
+  HotKeys::Report all;
+  std::map<std::pair<std::string, std::string>, HotKeys::Hot> by_key;
+  for (const Period& period : periods_) {
+    if (period.number < now.value / kPeriod.value - 1) continue;
+    const HotKeys::Report report = period.keys.Look();
+    all.calls += report.calls;
+    for (const HotKeys::Hot& hot : report.keys) {
+      HotKeys::Hot& sum = by_key[{hot.keyspace, hot.key}];
+      sum = {hot.keyspace, hot.key, sum.calls + hot.calls, sum.too_many + hot.too_many};
+    }
+  }
+  for (auto& [key, hot] : by_key) all.keys.push_back(std::move(hot));
+  SortHottestFirst(all);
+  all.keys.resize(std::min(all.keys.size(), HotKeys::kPlaces));
+  return all;
 }
 
 }  // namespace gyre

@@ -7,12 +7,14 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/synchronization/mutex.h>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "server/core/base/time.h"
 #include "server/core/message/call.h"
 
 namespace gyre {
@@ -21,8 +23,6 @@ class HotKeys {
  public:
   static constexpr uint64_t kSampleEvery = 32;  // one call of so many, by chance
   static constexpr size_t kPlaces = 256;
-  // After so many sampled calls all counts are halved, so that what was hot yesterday goes.
-  static constexpr uint64_t kHalveAfter = 65536;
 
   // Both in calls, estimated from the sample.
   struct Hot {
@@ -36,9 +36,7 @@ class HotKeys {
     uint64_t calls = 0;     // of all keys
   };
 
-  // A call with a key is on its way; others are not counted.
-  void Note(const Call& call);
-  // For who counts something else of calls: whether the next one is of the sample, and what it counts for.
+  // Whether the next call is of the sample. If so, Add counts it.
   bool Samples();
   void Add(const std::string& keyspace, const std::string& key);
   void Forget();
@@ -52,13 +50,27 @@ class HotKeys {
   };
   using Key = std::pair<std::string, std::string>;  // keyspace, key
 
-  void Halve() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-
   std::atomic<uint64_t> calls_{0};
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<Key, Count> counts_ ABSL_GUARDED_BY(mutex_);
-  uint64_t sampled_ ABSL_GUARDED_BY(mutex_) = 0;  // halved with the counts
-  uint64_t until_halved_ ABSL_GUARDED_BY(mutex_) = kHalveAfter;
+  uint64_t sampled_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+// The hot keys of the current period and the one before, so of the last 30 to 60 seconds.
+class RecentHotKeys {
+ public:
+  static constexpr Micros kPeriod = Seconds(30);
+
+  // A call without a key is not counted.
+  void Note(const Call& call, Micros now);
+  HotKeys::Report Look(Micros now) const;
+
+ private:
+  struct Period {
+    std::atomic<int64_t> number = 0;
+    HotKeys keys;
+  };
+  std::array<Period, 2> periods_;  // They take turns.
 };
 
 }  // namespace gyre

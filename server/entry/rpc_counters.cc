@@ -7,7 +7,7 @@
 namespace gyre {
 
 void RpcCounters::NoteKeys(const Call& call, const ClusterState& state, Micros now) {
-  hot_keys.Note(call);
+  hot_keys.Note(call, now);
   large_keys.Note(call, now);
   if (!hot_partitions.Samples()) return;
   const std::shared_ptr<const View> view = state.view();

@@ -1,6 +1,7 @@
 // What the services count; read by metrics. Any thread may add and read.
 #pragma once
 
+#include <absl/status/status.h>
 #include <atomic>
 #include <cstdint>
 
@@ -13,7 +14,7 @@ namespace gyre {
 struct RpcCounters {
   std::atomic<uint64_t> session_calls = 0;
   std::atomic<uint64_t> unary_calls = 0;
-  std::atomic<uint64_t> calls_failed = 0;  // answered with a status that is not OK
+  std::atomic<uint64_t> calls_failed = 0;  // see NoteAnswer
   std::atomic<uint64_t> sessions_open = 0;
   std::atomic<uint64_t> peer_frames_received = 0;
   std::atomic<uint64_t> peer_messages_received = 0;
@@ -23,10 +24,15 @@ struct RpcCounters {
   std::atomic<uint64_t> links_broken = 0;
   std::atomic<uint64_t> connections_refused = 0;  // at the limit
   std::atomic<uint64_t> calls_denied = 0;  // because of the certificate or the permissions of who made them
-  HotKeys hot_keys;
+  RecentHotKeys hot_keys;
   LargeKeys large_keys;
   HotKeys hot_partitions;  // calls of none count for the one without a name
 
+  // An unmet condition or bound is the refusal that its caller has asked for, and no failure.
+  void NoteAnswer(absl::StatusCode code) {
+    if (code != absl::StatusCode::kOk && code != absl::StatusCode::kAborted)
+      calls_failed.fetch_add(1, std::memory_order_relaxed);
+  }
   // Of a call that is on its way to the lane.
   void NoteKeys(const Call& call, const ClusterState& state, Micros now);
 };

@@ -78,7 +78,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   const LaneStats& lane = parts.lane;
   count("gyre_session_calls_total", "Calls received on session streams.", rpc.session_calls);
   count("gyre_unary_calls_total", "Calls received as unary RPCs, outside sessions.", rpc.unary_calls);
-  count("gyre_calls_failed_total", "Calls answered with an error.", rpc.calls_failed);
+  count("gyre_calls_failed_total", "Calls answered with an error, other than an unmet condition or bound.",
+        rpc.calls_failed);
   count("gyre_peer_frames_received_total", "Message batches received from peers.", rpc.peer_frames_received);
   count("gyre_peer_messages_received_total", "Messages received from peers.", rpc.peer_messages_received);
   count("gyre_peer_messages_sent_total", "Messages sent to peers.", rpc.peer_messages_sent);

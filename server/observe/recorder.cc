@@ -55,28 +55,23 @@ constexpr Named kRates[] = {
 };
 
 constexpr Named kLevels[] = {
-    {"least/disk_free", "gyre_disk_free_bytes"},
-    {"store_bytes", "gyre_store_bytes"},
-    {"hints_held", "gyre_hints_held"},
+    {"least/disk_free", "gyre_disk_free_bytes"},    {"store_bytes", "gyre_store_bytes"},
+    {"occupied_bytes", "gyre_disk_occupied_bytes"}, {"hints_held", "gyre_hints_held"},
     {"collectible", "gyre_collectible_rows"},
 };
 
-// Of the rates that follow from plain counters, which include all calls and errors.
-std::map<std::string, double> CounterTotalsOf(const Metrics& metrics) {
+// Of all series that are rates. This reads a file for each thread, so it is too costly for every look.
+std::map<std::string, double> TotalsOf(const Metrics& metrics) {
   std::map<std::string, double> totals;
   for (const auto& [series, metric] : kRates) totals[series] = metrics.Sum(metric);
   totals["errors/RESOURCE_EXHAUSTED"] += metrics.Sum("gyre_keyspace_calls_refused_total");
   for (const auto& [labels, value] : metrics.Read("gyre_requests_total")) {
     if (value == 0) continue;  // Most pairs of an operation and a code never occur.
     totals["calls/" + labels.at("operation")] += value;
-    if (labels.at("code") != "OK") totals["errors/" + labels.at("code")] += value;
+    // ABORTED is the refusal that a caller has asked for, with a condition or a bound.
+    if (labels.at("code") != "OK" && labels.at("code") != "ABORTED")
+      totals["errors/" + labels.at("code")] += value;
   }
-  return totals;
-}
-
-// Of all series that are rates. This reads a file for each thread, so it is too costly for every look.
-std::map<std::string, double> TotalsOf(const Metrics& metrics) {
-  std::map<std::string, double> totals = CounterTotalsOf(metrics);
   // Buckets and not percentiles, for those of several nodes cannot be combined. Failed calls are left out:
   // a cluster that refuses every call at once would look fast.
   for (const auto& [labels, value] : metrics.Read("gyre_successful_request_seconds")) {
@@ -109,20 +104,12 @@ void Recorder::Look(const Metrics& metrics, Now now) {
     if (total > std::exchange(rise.total, total)) rise.at = now.steady;
     Note(event.name, rise.at && now.steady - *rise.at < lasts, now.steady);
   }
-  NoteFailures(CounterTotalsOf(metrics), now.steady);
   if (!point_at_) {
     totals_ = TotalsOf(metrics);
     point_at_ = now;
   } else if (now.wall_ms / History::kStepMs != point_at_->wall_ms / History::kStepMs) {
     AddPoint(metrics, std::exchange(*point_at_, now).steady, now);
   }
-}
-
-// An operator asks for the status some time after the application has reported errors.
-void Recorder::NoteFailures(const Totals& totals, Micros now) {
-  if (failures_.Exceeded(now, SumOfSeries(totals, "errors/"), SumOfSeries(totals, "calls/")))
-    failed_at_ = now;
-  Note("calls_failed", failed_at_ && now - *failed_at_ < Seconds(60), now);
 }
 
 void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
@@ -133,7 +120,8 @@ void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
     if (more > 0) point[series] = static_cast<float>(more / seconds);
   }
   for (const auto& [series, metric] : kLevels) point[series] = static_cast<float>(metrics.Sum(metric));
-  Note("calls_fail", TooManyCallsFail(SumOfSeries(point, "errors/"), SumOfSeries(point, "calls/")), begun);
+  // As the alert GyreCallsFail. A few mistyped commands stay below it.
+  Note("calls_fail", SumOfSeries(point, "errors/") > std::max(0.5, SumOfSeries(point, "calls/") / 20), begun);
   // As the alert GyreSlowRequests.
   Note("slow", SumOfSeries(point, "slow") > 1, begun);
   const absl::MutexLock lock(&mutex_);

@@ -8,7 +8,6 @@
 
 #include "server/console/history.h"
 #include "server/core/base/time.h"
-#include "server/observe/failure_window.h"
 #include "server/observe/metrics.h"
 
 namespace gyre {
@@ -19,10 +18,7 @@ class Recorder {
   // To be called about twice a second.
   void Look(const Metrics& metrics, Now now);
   // The counters begin at 0 again: the node has begun anew.
-  void Restart() {
-    point_at_.reset();
-    failures_ = {};
-  }
+  void Restart() { point_at_.reset(); }
 
   // Fills `history` and `lasting_ms`.
   void Tell(const v1::NodeStatsRequest& request, Now now, v1::NodeStatsReply& reply) const;
@@ -35,15 +31,12 @@ class Recorder {
 
   using Totals = std::map<std::string, double>;  // by series
 
-  void NoteFailures(const Totals& totals, Micros now);
   void AddPoint(const Metrics& metrics, Micros begun, Now now);
   void Note(const std::string& condition, bool holds, Micros since);
 
   std::optional<Now> point_at_;
   Totals totals_;                      // at that moment
   std::map<std::string, Rise> rises_;  // by condition: when its counter last rose
-  FailureWindow failures_;
-  std::optional<Micros> failed_at_;  // when that window last exceeded the limit
   mutable absl::Mutex mutex_;
   History history_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, Micros> since_ ABSL_GUARDED_BY(mutex_);

@@ -56,7 +56,7 @@ class Browser(contextlib.AbstractContextManager):
         install(pathlib.Path(__file__).parent / "axe", BUILD / "axe")
         options = webdriver.ChromeOptions()
         for flag in ("headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server", "hide-scrollbars",
-                     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"):
+                     "host-resolver-rules=MAP gyre.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"):
             options.add_argument("--" + flag)
         options.ignore_local_proxy_environment_variables()
         options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})

@@ -3,7 +3,7 @@
 # `basic` tests need no root and no outside tool, and tests/run runs them without --all.
 set(basic backup filling handoff moves operators pause quorum sdk security siblings zones)
 # `quiet` ones mostly wait, so more of them run at once.
-set(quiet abandoned_writes automation clock_set_back clock_steps collect console drill dynamodb_abandoned dynamodb_import example_retries full_disks give_up handoff help http_faults http_shop idle_pollers incident leaving lock mixed_releases much_later names node_names only_replica pause quorum regions reset restore_tables rotten_files scrub sdk
+set(quiet abandoned_writes automation clock_set_back clock_steps collect console console_figures drill dynamodb_abandoned dynamodb_import example_retries full_disks give_up handoff help http_faults http_shop idle_pollers incident leaving lock mixed_releases much_later names node_names only_replica pause quorum regions reset restore_tables rotten_files scrub sdk
     second_fault sick_node space status take_over transactions upgrade watchdog)
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})

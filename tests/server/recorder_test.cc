@@ -50,7 +50,7 @@ TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   for (int i = 0; i < 70; ++i) with_failed.Observe(0.003);
   for (int i = 0; i < 20; ++i) seconds.Observe(0.003);
   EXPECT_EQ(LookAt(19).history().at_ms_size(), 0);
-  EXPECT_EQ(LastingAt(20), (Lasting{{"calls_fail", 10'000}, {"calls_failed", 1000}}));
+  EXPECT_EQ(LastingAt(20), (Lasting{{"calls_fail", 10'000}}));
   const v1::NodeStatsReply reply = LookAt(30);
   std::map<std::string, std::vector<float>> series;
   for (const auto& each : reply.history().series())
@@ -72,17 +72,12 @@ TEST_F(RecorderTest, ReadsTheThreadTimesOnlyOncePerPoint) {
   EXPECT_EQ(reads, 3);
 }
 
-TEST_F(RecorderTest, RemembersABurstOfErrorsThatSpansTwoPoints) {
-  Counter& failed =
-      metrics_.AddCounter("gyre_requests_total", "", {{"operation", "put"}, {"code", "UNKNOWN"}});
+TEST_F(RecorderTest, AnUnmetConditionIsNoError) {
+  Counter& refused =
+      metrics_.AddCounter("gyre_requests_total", "", {{"operation", "add"}, {"code", "ABORTED"}});
   LookAt(10);
-  LookAt(19);
-  failed.Add(5);
+  refused.Add(500);
   EXPECT_EQ(LastingAt(20), Lasting());
-  failed.Add(5);
-  EXPECT_EQ(LastingAt(21), (Lasting{{"calls_failed", 0}}));
-  EXPECT_EQ(LastingAt(80), (Lasting{{"calls_failed", 59'000}}));
-  EXPECT_EQ(LastingAt(81), Lasting());
 }
 
 TEST_F(RecorderTest, KnowsSinceWhen) {

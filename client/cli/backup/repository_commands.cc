@@ -55,13 +55,13 @@ Json GenerationJson(const backup::Generation& generation, const std::vector<std:
           {"last_copy_of", last_copy_of}};
 }
 
-void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool terminal, Table& rows) {
+void AddRowsOf(const backup::Generation& generation, bool each_keyspace,
+               std::vector<std::vector<Cell>>& rows) {
   constexpr size_t kNamesShown = 4;
-  const auto known = [&](const std::string& text) { return generation.is_old() ? "-" : text; };
-  const auto count = [&](uint64_t keys) { return known(terminal ? HumanCount(keys) : std::to_string(keys)); };
-  const auto size = [&](uint64_t bytes) { return known(HumanBytes(bytes)); };
+  const auto count = [&](uint64_t keys) { return generation.is_old() ? NumberCell("-") : CountCell(keys); };
+  const auto size = [&](uint64_t bytes) { return NumberCell(generation.is_old() ? "-" : HumanBytes(bytes)); };
   const size_t first = rows.size();
-  rows.push_back({std::to_string(generation.number), backup::TimeText(generation.made_at_ms),
+  rows.push_back({NumberCell(std::to_string(generation.number)), backup::TimeText(generation.made_at_ms),
                   count(generation.keys()), size(generation.bytes), size(generation.added_bytes),
                   generation.held ? "yes" : "no"});
   std::vector<std::string> names;
@@ -76,22 +76,18 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool te
     names.resize(kNamesShown + 1);
   }
   const std::string listed = (generation.trimmed ? "trimmed to " : "") + absl::StrJoin(names, ", ");
-  rows[first].push_back(each_keyspace && !generation.trimmed ? "all" : listed);
+  rows[first].emplace_back(each_keyspace && !generation.trimmed ? "all" : listed);
 }
 
 void PrintGenerations(const Session& session, const backup::History& history, bool each_keyspace) {
-  Table rows = {{"GENERATION", "TIME", "KEYS", "SIZE", "ADDED", "ONE MOMENT", "KEYSPACES"}};
-  for (const backup::Generation& each : history.generations)
-    AddRowsOf(each, each_keyspace, session.terminal, rows);
-  if (!session.terminal) return session.Print(rows);
-  TerminalTable table = {.columns = {{"GENERATION", true},
-                                     {"TIME"},
-                                     {"KEYS", true},
-                                     {"SIZE", true},
-                                     {"ADDED", true},
-                                     {"POINT-IN-TIME", false, TerminalTable::Shown::kIfItFits},
-                                     {"KEYSPACES"}}};
-  for (size_t i = 1; i < rows.size(); ++i) table.rows.emplace_back(rows[i].begin(), rows[i].end());
+  Table table = {{{"GENERATION"},
+                  {"TIME"},
+                  {"KEYS"},
+                  {"SIZE"},
+                  {"ADDED"},
+                  {"POINT-IN-TIME", Shown::kIfItFits, "ONE MOMENT"},
+                  {"KEYSPACES"}}};
+  for (const backup::Generation& each : history.generations) AddRowsOf(each, each_keyspace, table.rows);
   session.PrintTable(std::move(table));
 }
 

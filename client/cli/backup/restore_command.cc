@@ -57,11 +57,11 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
   const backup::KeyCounts total = CountsOfAllRuns(restored);
   const char* const were = options.dry_run ? "would be" : "were";
   if (options.dry_run) {
-    Table table = {{"KEYSPACE", "WRITE", "KEEP", "DIFFERING", "EXPIRED"}};
+    Table table = {{{"KEYSPACE"}, {"WRITE"}, {"KEEP"}, {"DIFFERING"}, {"EXPIRED"}}};
     for (const auto& [name, each] : restored.counts)
-      table.push_back({name, std::to_string(each.written), std::to_string(each.kept),
-                       std::to_string(each.differing), std::to_string(each.expired)});
-    session.Print(table);
+      table.rows.push_back({name, CountCell(each.written), CountCell(each.kept), CountCell(each.differing),
+                            CountCell(each.expired)});
+    session.PrintTable(std::move(table));
   }
   session.PrintWrapped(absl::StrCat(options.dry_run ? "dry run of " : "restored ", location, ": of ",
                                     total.keys(), " keys ", total.written, " ", were, " written, and ",

@@ -86,23 +86,10 @@ void Session::Print(const Json& document) const { Write(stdout, LineOf(document)
 
 void Session::Print(const std::string& line) const { Write(stdout, line + "\n"); }
 
-void Session::Print(const Table& rows) const {
-  std::vector<size_t> widths(rows.front().size());
-  for (const auto& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], ColumnsOf(row[i]));
-  }
-  for (const auto& row : rows) {
-    std::string line;
-    for (size_t i = 0; i < row.size(); ++i) {
-      line += row[i];
-      if (i + 1 < row.size()) line += std::string(widths[i] - ColumnsOf(row[i]) + 2, ' ');
-    }
-    Print(line.substr(0, line.find_last_not_of(' ') + 1));
-  }
-}
-
-void Session::PrintTable(TerminalTable table) const {
-  std::fputs(Rendered(std::move(table), {.wide = wide, .colour = colour}).c_str(), stdout);
+void Session::PrintTable(Table table) const {
+  const std::string lines =
+      Rendered(std::move(table), {.terminal = terminal, .wide = wide, .colour = colour});
+  std::fwrite(lines.data(), 1, lines.size(), stdout);
 }
 
 void Session::PrintWrapped(const std::string& text, size_t indent, Colour lead) const {

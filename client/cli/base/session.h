@@ -14,7 +14,7 @@
 #include "client/cli/base/exit_code.h"
 #include "client/cli/base/memory.h"
 #include "client/cli/base/node_name.h"
-#include "client/cli/base/terminal.h"
+#include "client/cli/base/table.h"
 #include "gyre/admin.h"
 #include "gyre/client.h"
 
@@ -25,7 +25,6 @@ class App;
 namespace gyre::cli {
 
 using Json = nlohmann::ordered_json;
-using Table = std::vector<std::vector<std::string>>;  // rows of as many cells
 
 // `document` and a line end; what is no valid UTF-8 in it, as a message may be, is replaced.
 std::string LineOf(const Json& document);
@@ -69,10 +68,12 @@ struct Session {
   // One document, or one line of many, on stdout. All output shows control characters escaped on a terminal.
   void Print(const Json& document) const;
   void Print(const std::string& line) const;
-  // With columns as wide as their widest cell, as a terminal shows it. REQUIRES: not empty.
-  void Print(const Table& rows) const;
-  // Fitted to kTerminalColumns unless `wide`.
-  void PrintTable(TerminalTable table) const;
+  void PrintTable(Table table) const;
+  // An empty line, but only on a terminal.
+  void PrintGap() const {
+    if (terminal) Print(std::string());
+  }
+  Cell NodeCell(const std::string& id) const { return TextCell(labels.Label(id), id); }
   // Sentences: Wrapped on a terminal, one line in a pipe. `lead` colours them up to the first colon, if any.
   void PrintWrapped(const std::string& text, size_t indent = 0, Colour lead = Colour::kNone) const;
   // A command as people should paste it. On a terminal, one of gyre has names in place of ids. It also has

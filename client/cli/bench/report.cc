@@ -18,17 +18,15 @@ void PrintBenchTables(const Session& session, const Json& report) {
                                 report["seconds"].get<double>(),
                                 HumanCount(static_cast<uint64_t>(report["ops_per_second"].get<double>()))));
   const Json& latency = report["latency_us"];
-  session.PrintTable(
-      {.columns = {{""}, {"P50", true}, {"P95", true}, {"P99", true}, {"P99.9", true}, {"MAX", true}},
-       .rows = {{"Latency", LatencyText(latency["p50"]), LatencyText(latency["p95"]),
-                 LatencyText(latency["p99"]), LatencyText(latency["p999"]), LatencyText(latency["max"])}}});
+  const auto cell = [&](const char* name) { return NumberCell(LatencyText(latency[name])); };
+  session.PrintTable({{{""}, {"P50"}, {"P95"}, {"P99"}, {"P99.9"}, {"MAX"}},
+                      {{"Latency", cell("p50"), cell("p95"), cell("p99"), cell("p999"), cell("max")}}});
   if (report.contains("refused"))
     session.Print("Failed conditions: " + HumanCount(report["refused"].get<uint64_t>()));
   if (!report.contains("histogram")) return;
-  TerminalTable histogram = {.columns = {{"UP TO", true}, {"REQUESTS", true}}};
+  Table histogram = {.columns = {{"UP TO"}, {"REQUESTS"}}};
   for (const Json& bucket : report["histogram"])
-    histogram.rows.push_back(
-        {LatencyText(bucket["at_most_us"]), HumanCount(bucket["count"].get<uint64_t>())});
+    histogram.rows.push_back({NumberCell(LatencyText(bucket["at_most_us"])), CountCell(bucket["count"])});
   session.Print(std::string());
   session.PrintTable(std::move(histogram));
 }

@@ -49,8 +49,7 @@ void Digests(Session& session) {
   const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   Json all = Json::array();
-  Table rows = {{"NODE", "KEYSPACE", "RANGE", "SUM"}};
-  TerminalTable table{{{"KEYSPACE"}, {"RANGE"}, {"NODE"}, {"HASH"}}};
+  Table table = {{{"NODE"}, {"KEYSPACE"}, {"RANGE"}, {"HASH", Shown::kAlways, "SUM"}}};
   MembersLeftOut left_out(*info);
   for (const NodeStatus& node : info->nodes) {
     if (!left_out.MayAsk(node)) continue;
@@ -59,27 +58,21 @@ void Digests(Session& session) {
       left_out.Add(node, digests.status());
       continue;
     }
-    const std::string label = session.labels.Label(node.id);
     for (const RangeDigest& digest : *digests) {
       const std::string range = ToHex(digest.begin) + ":" + ToHex(digest.end);
       all.push_back(
           {{"node", digest.node}, {"keyspace", digest.keyspace}, {"range", range}, {"sum", digest.sum}});
-      rows.push_back(
-          {digest.node, digest.keyspace, range, digest.sum.empty() ? "(being recounted)" : digest.sum});
       const std::string hash = session.wide ? digest.sum : digest.sum.substr(0, kHashDigitsShown);
-      table.rows.push_back({digest.keyspace, range, label, hash.empty() ? "(recounting)" : hash});
+      table.rows.push_back(
+          {session.NodeCell(digest.node), digest.keyspace, range,
+           hash.empty() ? TextCell("(recounting)", "(being recounted)") : TextCell(hash, digest.sum)});
     }
   }
-  if (session.json) {
-    session.Print(all);
-  } else if (session.terminal) {
-    // The replicas of a range come together, so that a hash that differs stands out.
+  // The replicas of a range come together, so that a hash that differs stands out.
+  if (session.terminal)
     std::ranges::sort(table.rows, {},
-                      [](const auto& row) { return std::tie(row[0].text, row[1].text, row[2].text); });
-    session.PrintTable(std::move(table));
-  } else {
-    session.Print(rows);
-  }
+                      [](const auto& row) { return std::tie(row[1].text, row[2].text, row[0].text); });
+  session.json ? session.Print(all) : session.PrintTable(std::move(table));
   left_out.Report(session);
 }
 
@@ -167,9 +160,9 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
                 HumanCount(done["records_sent"], "record") + " (" + HumanBytes(done["bytes_sent"]) +
                 ") and " + HumanBytes(done["hash_bytes"]) + " of hashes.");
   } else {
-    Table rows;
-    for (const auto& [name, value] : done.items()) rows.push_back({name, value.dump()});
-    session.Print(rows);
+    Table table;
+    for (const auto& [name, value] : done.items()) table.rows.push_back({name, value.dump()});
+    session.PrintTable(std::move(table));
   }
   left_out.Report(session);
 }
@@ -217,12 +210,19 @@ uint64_t Delivered(const HolderHints& all) {
 }
 
 void ShowHints(const Session& session, const HolderHints& all) {
-  TerminalTable table{
-      {{"HOLDER"}, {"FOR"}, NumberColumn("HINTS"), NumberColumn("SIZE"), NumberColumn("DELIVERED")}};
+  Json pairs = Json::array();
+  Table table = {{{"HOLDER"}, {"FOR"}, {"HINTS"}, {"SIZE", Shown::kAlways, "BYTES"}, {"DELIVERED"}}};
   for (const HintsHeld& held : all.hints) {
-    table.rows.push_back({session.labels.Label(held.holder), session.labels.Label(held.node),
-                          HumanCount(held.hints), HumanBytes(held.bytes), HumanCount(held.delivered)});
+    pairs.push_back({{"holder", held.holder},
+                     {"node", held.node},
+                     {"hints", held.hints},
+                     {"bytes", held.bytes},
+                     {"delivered", held.delivered}});
+    table.rows.push_back({session.NodeCell(held.holder), session.NodeCell(held.node), CountCell(held.hints),
+                          BytesCell(held.bytes), CountCell(held.delivered)});
   }
+  if (session.json) return session.Print(pairs);
+  if (!session.terminal) return session.PrintTable(std::move(table));
   all.hints.empty() ? session.Say("No hints are waiting.") : session.PrintTable(std::move(table));
   if (!all.counted)
     session.Say("A member that is down or has just started may hold hints that are not shown.");
@@ -246,20 +246,7 @@ void Hints(Session& session, bool wait) {
     if (now.ok() && !begin->counted) begin = now;
   }
   if (!now.ok()) return session.Fail(now.status(), Effect::kRead);
-  if (session.terminal && !session.json) return ShowHints(session, *now);
-  Json pairs = Json::array();
-  Table rows = {{"HOLDER", "FOR", "HINTS", "BYTES", "DELIVERED"}};
-  for (const HintsHeld& held : now->hints) {
-    pairs.push_back({{"holder", held.holder},
-                     {"node", held.node},
-                     {"hints", held.hints},
-                     {"bytes", held.bytes},
-                     {"delivered", held.delivered}});
-    rows.push_back({held.holder, held.node, std::to_string(held.hints), std::to_string(held.bytes),
-                    std::to_string(held.delivered)});
-  }
-  if (session.json) return session.Print(pairs);
-  session.Print(rows);
+  ShowHints(session, *now);
 }
 
 }  // namespace

@@ -73,27 +73,27 @@ std::string KeyspaceText(const KeyspaceInfo& keyspace) {
               : "  copies " + CopiesOrN(keyspace) + "  quorums " + KindOfQuorums(keyspace));
 }
 
-TerminalTable KeyspacesTable(const std::vector<KeyspaceInfo>& keyspaces) {
+Table KeyspacesTable(const std::vector<KeyspaceInfo>& keyspaces) {
   const bool has_regions = !keyspaces.empty() && !keyspaces.front().copies.empty();
-  TerminalTable table{{{"KEYSPACE"},
-                       NumberColumn("ID", TerminalTable::Shown::kIfWide),
-                       has_regions ? TerminalTable::Column{"COPIES"} : NumberColumn("N"),
-                       {"R"},
-                       {"W"},
-                       {"QUORUM"},
-                       {"CONFLICTS"},
-                       NumberColumn("TTL"),
-                       {"PARTITION"}}};
+  Table table = {{{"KEYSPACE"},
+                  {"ID", Shown::kIfWide},
+                  {has_regions ? "COPIES" : "N"},
+                  {"R"},
+                  {"W"},
+                  {"QUORUM"},
+                  {"CONFLICTS"},
+                  {"TTL"},
+                  {"PARTITION"}}};
   for (const KeyspaceInfo& each : keyspaces) {
     std::string partition = "-";
     if (!each.partition_until.empty()) partition = "until " + ShownSeparator(each.partition_until);
     if (each.partition_bytes != 0) partition = HumanCount(each.partition_bytes, "byte");
-    table.rows.push_back({each.name, std::to_string(each.id), CopiesOrN(each),
-                          ToText(each.r.value_or(Replicas::Quorum())),
-                          ToText(each.w.value_or(Replicas::Quorum())),
-                          (has_regions ? KindOfQuorums(each) + " " : "") +
-                              (each.strict || each.conflict == "linearizable" ? "strict" : "sloppy"),
-                          each.conflict, each.ttl_ms == 0 ? "-" : HumanDuration(each.ttl_ms), partition});
+    table.rows.push_back(
+        {each.name, CountCell(each.id), has_regions ? Cell(CopiesOrN(each)) : CountCell(each.n),
+         ToText(each.r.value_or(Replicas::Quorum())), ToText(each.w.value_or(Replicas::Quorum())),
+         (has_regions ? KindOfQuorums(each) + " " : "") +
+             (each.strict || each.conflict == "linearizable" ? "strict" : "sloppy"),
+         each.conflict, NumberCell(each.ttl_ms == 0 ? "-" : HumanDuration(each.ttl_ms)), partition});
   }
   return table;
 }

@@ -91,100 +91,93 @@ LinksByEnds LinksOf(const AllMoves& all) {
   return links;
 }
 
-std::string RateText(uint64_t bytes_per_second, bool terminal) {
+Cell RateCell(uint64_t bytes_per_second) {
   constexpr uint64_t kNoBound = uint64_t{16} << 30;
-  if (bytes_per_second == 0) return "-";
-  if (bytes_per_second >= kNoBound) return terminal ? "none" : "what clients leave";
-  return terminal ? HumanBytes(bytes_per_second) + "/s" : std::to_string(bytes_per_second);
+  if (bytes_per_second == 0) return NumberCell("-");
+  if (bytes_per_second >= kNoBound) return NumberCell("none", "what clients leave");
+  return NumberCell(HumanBytes(bytes_per_second) + "/s", std::to_string(bytes_per_second));
 }
 
-// Each member's id, step, rate limit and remark.
-Table MoverRows(const AllMoves& all, bool terminal) {
-  Table rows;
-  for (const NodeMoves& node : all.nodes) {
-    std::string step;
-    std::string note = node.paused ? "paused" : "";
-    for (const NodeStatus& status : all.info.nodes) {
-      if (status.id != node.node) continue;
-      step = status.step;
-      if (status.filling) note += note.empty() ? "refills its store" : ", refills its store";
-    }
-    rows.push_back({node.node, step.empty() ? "-" : step, RateText(node.bytes_per_second, terminal), note});
-  }
-  for (const std::string& node : all.away) rows.push_back({node, "-", "-", "cannot be asked"});
-  for (const NodeStatus& node : all.info.nodes) {
-    if (node.member && node.given_up) rows.push_back({node.id, "-", "-", "given up"});
-  }
-  return rows;
-}
-
-void PrintMovesForPipe(const Session& session, const AllMoves& all) {
-  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
-  const std::string at_rest = refills ? ": no rebalance runs" : ": no data moves";
-  session.Print("layout " + std::to_string(all.info.layout_epoch) +
-                (all.info.active_layouts > 1 ? ": its data moves" : at_rest));
-  if (!all.info.rebalance_waits_for.empty()) session.Print(WaitText(all.info.rebalance_waits_for));
-  Table nodes = MoverRows(all, /*terminal=*/false);
-  nodes.insert(nodes.begin(), {"NODE", "STEP", "BYTES/S AT MOST", ""});
-  session.Print(nodes);
-  for (const Leaver& leaver : all.info.leavers) session.Print(LeaverText(leaver));
-  Table rows = {{"FROM", "TO", "RANGES", "KEYS", "BYTES", "ETA", "STATE"}};
-  const auto of = [](uint64_t done, uint64_t total) {
-    return std::to_string(done) + "/" + std::to_string(total);
-  };
-  for (const auto& [ends, link] : LinksOf(all)) {
-    rows.push_back({ends.first, ends.second, of(link.ranges_done, link.ranges),
-                    of(link.keys_done, link.keys_total), std::to_string(link.bytes_done),
-                    link.eta_known ? EstimateText(link.eta_seconds) : "-", link.state});
-  }
-  if (rows.size() > 1) session.Print(rows);
-}
-
-void PrintMovesForTerminal(const Session& session, const AllMoves& all) {
-  using enum TerminalTable::Shown;
+Table MoversTable(const Session& session, const AllMoves& all) {
   const bool rebalances = all.info.active_layouts > 1;
-  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
-  session.Say(rebalances ? "A rebalance is under way."
-              : refills  ? "A refill is under way."
-                         : "No data is moving.");
-  if (!all.info.rebalance_waits_for.empty()) session.Say(WaitText(all.info.rebalance_waits_for));
-  for (const Leaver& leaver : all.info.leavers) session.Say(LeaverText(leaver));
+  Table table = {{{"NODE"},
+                  {"STEP", rebalances ? Shown::kAlways : Shown::kIfWide},
+                  {"RATE LIMIT", Shown::kAlways, "BYTES/S AT MOST"},
+                  {""}}};
+  for (const NodeMoves& node : all.nodes) {
+    const auto status = std::ranges::find(all.info.nodes, node.node, &NodeStatus::id);
+    const bool is_known = status != all.info.nodes.end();
+    const auto remark = [&](const std::string& paused) {
+      const std::string refills = is_known && status->filling ? "refills its store" : "";
+      return !node.paused ? refills : paused + (refills.empty() ? "" : ", " + refills);
+    };
+    // A pause outlasts its rebalance.
+    const std::string paused =
+        rebalances ? "paused" : "the next rebalance waits for gyre cluster moves resume";
+    table.rows.push_back({session.NodeCell(node.node), OrDash(is_known ? status->step : ""),
+                          RateCell(node.bytes_per_second),
+                          TextCell(remark(paused), remark("paused"), Colour::kYellow)});
+  }
+  for (const std::string& node : all.away)
+    table.rows.push_back({session.NodeCell(node), "-", "-", {"cannot be asked", Colour::kYellow}});
+  for (const NodeStatus& node : all.info.nodes) {
+    if (node.member && node.given_up)
+      table.rows.push_back({session.NodeCell(node.id), "-", "-", {"given up", Colour::kYellow}});
+  }
+  return table;
+}
 
-  TerminalTable nodes{{{"NODE"},
-                       {.title = "STEP", .shown = rebalances ? kAlways : kIfWide},
-                       NumberColumn("RATE LIMIT"),
-                       {""}}};
-  for (const auto& row : MoverRows(all, /*terminal=*/true))
-    nodes.rows.push_back({session.labels.Label(row[0]), row[1], row[2], {row[3], Colour::kYellow}});
-  session.Say("");
-  session.PrintTable(std::move(nodes));
-
-  TerminalTable links{{{"FROM"},
-                       {"TO"},
-                       NumberColumn("RANGES", kIfItFits),
-                       NumberColumn("KEYS"),
-                       NumberColumn("COPIED"),
-                       NumberColumn("TIME LEFT"),
-                       {"STATE"}}};
-  const auto of = [](uint64_t done, uint64_t total) { return HumanCount(done) + "/" + HumanCount(total); };
+Table LinksTable(const Session& session, const AllMoves& all) {
+  using enum Shown;
+  Table table = {{{"FROM"},
+                  {"TO"},
+                  {"RANGES", kIfItFits},
+                  {"KEYS"},
+                  {"COPIED", kAlways, "BYTES"},
+                  {"TIME LEFT", kAlways, "ETA"},
+                  {"STATE"}}};
+  const auto of = [](uint64_t done, uint64_t total) {
+    return NumberCell(HumanCount(done) + "/" + HumanCount(total),
+                      std::to_string(done) + "/" + std::to_string(total));
+  };
   for (const auto& [ends, link] : LinksOf(all)) {
     // A node that only compares its copy with the other replicas has no single source.
     const bool has_source = ends.first != ToHex(uint64_t{0});
-    links.rows.push_back({has_source ? session.labels.Label(ends.first) : "other replicas",
-                          session.labels.Label(ends.second), of(link.ranges_done, link.ranges),
-                          of(link.keys_done, link.keys_total), HumanBytes(link.bytes_done),
-                          link.eta_known ? EstimateText(link.eta_seconds) : "-", link.state});
+    table.rows.push_back({has_source ? session.NodeCell(ends.first) : TextCell("other replicas", ends.first),
+                          session.NodeCell(ends.second), of(link.ranges_done, link.ranges),
+                          of(link.keys_done, link.keys_total), BytesCell(link.bytes_done),
+                          NumberCell(link.eta_known ? EstimateText(link.eta_seconds) : "-"), link.state});
   }
-  if (links.rows.empty()) return;
-  session.Say("");
-  session.PrintTable(std::move(links));
+  return table;
+}
+
+void PrintMoves(const Session& session, const AllMoves& all) {
+  const bool rebalances = all.info.active_layouts > 1;
+  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
+  if (session.terminal) {
+    session.Say(rebalances ? "A rebalance is under way."
+                : refills  ? "A refill is under way."
+                           : "No data is moving.");
+  } else {
+    session.Print("layout " + std::to_string(all.info.layout_epoch) +
+                  (rebalances ? ": its data moves"
+                   : refills  ? ": no rebalance runs"
+                              : ": no data moves"));
+  }
+  if (!all.info.rebalance_waits_for.empty()) session.Say(WaitText(all.info.rebalance_waits_for));
+  session.PrintGap();
+  session.PrintTable(MoversTable(session, all));
+  for (const Leaver& leaver : all.info.leavers) session.Say(LeaverText(leaver));
+  if (Table links = LinksTable(session, all); !links.rows.empty()) {
+    session.PrintGap();
+    session.PrintTable(std::move(links));
+  }
 }
 
 void Show(Session& session) {
   const auto all = MovesOfAll(session);
   if (!all.ok()) return session.Fail(all.status(), Effect::kRead);
-  if (!session.json)
-    return session.terminal ? PrintMovesForTerminal(session, *all) : PrintMovesForPipe(session, *all);
+  if (!session.json) return PrintMoves(session, *all);
   Json moves = Json::array();
   for (const NodeMoves& node : all->nodes) {
     for (const RangeMove& move : node.moves) moves.push_back(MoveJson(move));

@@ -174,7 +174,7 @@ void CompactNodes(Session& session, const NodeFlags& flags) {
 void ShowSummary(const Session& session, const NodeCounters& stats) {
   if (session.labels.empty()) session.ClusterStatus().IgnoreError();  // the id will do without a name
   session.Say("Node " + stats.node + ", with totals since it started. --wide shows every metric.\n");
-  session.Print(NodeSummary(stats));
+  session.PrintTable(NodeSummary(stats));
   if (stats.partitions.empty()) return;
   session.Say("");
   session.PrintTable(PartitionsTable(stats.partitions));
@@ -187,10 +187,6 @@ void Stats(Session& session, const NodeFlags& flags) {
   if (!stats.ok()) return session.Fail(stats.status(), Effect::kRead);
   if (session.terminal && !session.json && !session.wide) return ShowSummary(session, *stats);
   Json partitions = Json::array();
-  Table rows = {{"KEYSPACE", "ROWS", "BYTES", "OF THE LIMIT", "CALLS/S", "LARGE OR HOT PARTITION"}};
-  const auto number = [](auto value, const char* unit = "") {
-    return value == 0 ? "-" : std::to_string(static_cast<uint64_t>(value)) + unit;
-  };
   for (const PartitionStats& each : stats->partitions) {
     partitions.push_back({{"keyspace", each.keyspace},
                           {"rows", each.rows},
@@ -198,23 +194,20 @@ void Stats(Session& session, const NodeFlags& flags) {
                           {"fullness", each.fullness},
                           {"calls_per_second", each.calls_per_second}});
     AddBytes(partitions.back(), "partition", each.name);
-    rows.push_back({each.keyspace, number(each.rows), number(each.bytes), number(100 * each.fullness, "%"),
-                    number(each.calls_per_second), ShownKey(each.name)});
   }
   if (session.json)
     return session.Print(
         Json{{"node", stats->node}, {"counters", stats->counters}, {"partitions", partitions}});
   session.Say("node " + stats->node);
   for (const auto& [name, value] : stats->counters) session.Print(name + " " + Json(value).dump());
-  if (!partitions.empty()) session.Print(rows);
+  if (!partitions.empty()) session.PrintTable(PartitionsTable(stats->partitions));
 }
 
 void PrintHotKeys(Session& session, const NodeFlags& flags) {
   const auto nodes = NodesOf(session, flags.node);
   if (!nodes.ok()) return session.Fail(nodes.status(), Effect::kRead);
   Json all = Json::array();
-  Table rows = {{"NODE", "KEYSPACE", "CALLS", "OF ALL", "KEY"}};
-  TerminalTable table{{{"NODE"}, {"KEYSPACE"}, NumberColumn("CALLS"), NumberColumn("SHARE"), {"KEY"}}};
+  Table table = {{{"NODE"}, {"KEYSPACE"}, {"CALLS"}, {"SHARE", Shown::kAlways, "OF ALL"}, {"KEY"}}};
   for (const NodeStatus& node : *nodes) {
     const auto stats = session.AdminOf(node.address).NodeStats();
     if (!stats.ok()) {
@@ -232,16 +225,16 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
       json["too_many"] = hot.too_many;
       json["share"] = share;
       all.push_back(json);
-      rows.push_back({node.id, hot.keyspace, std::to_string(hot.calls),
-                      std::to_string(std::lround(100 * share)) + "%", ShownKey(hot.key)});
-      table.rows.push_back({session.labels.Label(node.id), hot.keyspace, HumanCount(hot.calls),
-                            Percent(share), ShownKey(hot.key)});
+      table.rows.push_back({session.NodeCell(node.id), hot.keyspace, CountCell(hot.calls),
+                            NumberCell(Percent(share), std::to_string(std::lround(100 * share)) + "%"),
+                            ShownKey(hot.key)});
     }
   }
   if (session.json) return session.Print(all);
-  if (!session.terminal) return session.Print(rows);
-  if (table.rows.empty()) return session.Say("No key is hot: the sample of recent calls is empty.");
-  session.PrintTable(std::move(table));
+  if (session.terminal)
+    session.Say(std::string(all.empty() ? "No key is hot, by" : "Estimated from") +
+                " a sample of the last 30 to 60 seconds.");
+  if (!session.terminal || !all.empty()) session.PrintTable(std::move(table));
 }
 
 }  // namespace
@@ -273,7 +266,7 @@ void AddNodeCommands(CLI::App& app, Session& session) {
   hot->add_option("--limit", flags->limit, "Keys to show for each node (default 10)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 256));
-  Explain(*hot, "The numbers are estimates from a sample, that gives recent requests the most weight.",
+  Explain(*hot, "The numbers are estimates from a sample of the calls of the last 30 to 60 seconds.",
           {{"Show the top three of each node", "gyre node hotkeys --limit 3"}});
 
   CLI::App* dump = add("dump", "Show a key's record as one node stores it", first, Dump);

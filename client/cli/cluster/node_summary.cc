@@ -39,43 +39,45 @@ Table NodeSummary(const NodeCounters& stats) {
     return HumanCount(sum(metric, label));
   };
   const auto bytes = [&](const char* metric) { return HumanBytes(sum(metric)); };
-  return {{"Calls", CallsByOperation(stats)},
-          {"Errors", HumanCount(sum("calls_failed_total"), "call") + " failed, " +
-                         count("calls_refused_total") + " refused, " + count("calls_denied_total") +
-                         " denied, " + count("slow_requests_total") + " slow"},
-          {"Clients", HumanCount(sum("sessions"), "session") + ", " +
-                          HumanCount(sum("calls_in_flight"), "call") + " in flight"},
-          {"Store", HumanCount(sum("store_keys"), "row") + " (with tombstones and internal rows), " +
-                        bytes("store_compaction_backlog_bytes") + " to compact"},
-          {"Disk", bytes("disk_occupied_bytes") + " used, " + bytes("disk_free_bytes") + " free of " +
-                       bytes("disk_size_bytes")},
-          {"Reads", HumanCount(sum("row_reads_total", "_cache"), "row") + " from caches, " +
-                        count("row_reads_total", "disk") + " from disk"},
-          {"Peers", count("peers", "up") + " up, " + count("peers", "suspect") + " suspect, " +
-                        count("peers", "down") + " down"},
-          {"Hints", count("hints_held") + " held (" + bytes("hints_held_bytes") + "), " +
-                        count("hints_delivered_total") + " delivered"},
-          {"Repair", HumanCount(sum("repair_rounds_total"), "round") + ", " +
-                         HumanCount(sum("repair_records_sent_total"), "record") + " sent"}};
+  return {{},
+          {{"Calls", CallsByOperation(stats)},
+           {"Errors", HumanCount(sum("calls_failed_total"), "call") + " failed, " +
+                          count("calls_refused_total") + " refused, " + count("calls_denied_total") +
+                          " denied, " + count("slow_requests_total") + " slow"},
+           {"Clients", HumanCount(sum("sessions"), "session") + ", " +
+                           HumanCount(sum("calls_in_flight"), "call") + " in flight"},
+           {"Store", HumanCount(sum("store_keys"), "row") + " (with tombstones and internal rows), " +
+                         bytes("store_compaction_backlog_bytes") + " to compact"},
+           {"Disk", bytes("disk_occupied_bytes") + " used, " + bytes("disk_free_bytes") + " free of " +
+                        bytes("disk_size_bytes")},
+           {"Reads", HumanCount(sum("row_reads_total", "_cache"), "row") + " from caches, " +
+                         count("row_reads_total", "disk") + " from disk"},
+           {"Peers", count("peers", "up") + " up, " + count("peers", "suspect") + " suspect, " +
+                         count("peers", "down") + " down"},
+           {"Hints", count("hints_held") + " held (" + bytes("hints_held_bytes") + "), " +
+                         count("hints_delivered_total") + " delivered"},
+           {"Repair", HumanCount(sum("repair_rounds_total"), "round") + ", " +
+                          HumanCount(sum("repair_records_sent_total"), "record") + " sent"}}};
 }
 
-TerminalTable PartitionsTable(const std::vector<PartitionStats>& partitions) {
-  TerminalTable table{{{"KEYSPACE"},
-                       {"LARGE OR HOT PARTITION"},
-                       NumberColumn("KEYS"),
-                       NumberColumn("SIZE"),
-                       NumberColumn("FULL"),
-                       NumberColumn("CALLS/S")}};
+Table PartitionsTable(const std::vector<PartitionStats>& partitions) {
+  using enum Shown;
+  Table table = {{{"KEYSPACE"},
+                  {"KEYS", kAlways, "ROWS"},
+                  {"SIZE", kAlways, "BYTES"},
+                  {"FULL", kAlways, "OF THE LIMIT"},
+                  {"CALLS/S"},
+                  {"LARGE OR HOT PARTITION"}}};
   for (const PartitionStats& each : partitions) {
-    const auto if_large = [&](const std::string& text) { return each.rows == 0 ? "-" : text; };
-    const auto calls = static_cast<uint64_t>(each.calls_per_second);
+    const auto unless_zero = [](auto value, const Cell& cell) { return value == 0 ? NumberCell("-") : cell; };
+    Cell full =
+        NumberCell(Percent(each.fullness), std::to_string(static_cast<uint64_t>(100 * each.fullness)) + "%");
+    if (each.fullness >= 1) full.colour = Colour::kRed;
     table.rows.push_back(
-        {each.keyspace,
-         ShownKey(each.name),
-         if_large(HumanCount(each.rows)),
-         if_large(HumanBytes(each.bytes)),
-         {if_large(Percent(each.fullness)), each.fullness >= 1 ? Colour::kRed : Colour::kNone},
-         calls == 0 ? "-" : HumanCount(calls)});
+        {each.keyspace, unless_zero(each.rows, CountCell(each.rows)),
+         unless_zero(each.bytes, BytesCell(each.bytes)), unless_zero(each.fullness, full),
+         unless_zero(each.calls_per_second, CountCell(static_cast<uint64_t>(each.calls_per_second))),
+         ShownKey(each.name)});
   }
   return table;
 }

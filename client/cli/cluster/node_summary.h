@@ -8,6 +8,6 @@ namespace gyre::cli {
 // Rows of a topic and its numbers. A metric that the node lacks counts as 0.
 Table NodeSummary(const NodeCounters& stats);
 
-TerminalTable PartitionsTable(const std::vector<PartitionStats>& partitions);
+Table PartitionsTable(const std::vector<PartitionStats>& partitions);
 
 }  // namespace gyre::cli

@@ -14,8 +14,8 @@
 namespace gyre::cli {
 namespace {
 
-Table ChangeRows(const ClusterChanges& changes) {
-  Table rows;
+std::vector<std::vector<Cell>> ChangeRows(const ClusterChanges& changes) {
+  std::vector<std::vector<Cell>> rows;
   for (const std::string& node : changes.add) rows.push_back({"  add", node, ""});
   for (const std::string& node : changes.remove) rows.push_back({"  remove", node, ""});
   for (const auto& each : changes.replace) rows.push_back({"  replace", each.old, "by " + each.by});
@@ -34,7 +34,7 @@ Table ChangeRows(const ClusterChanges& changes) {
       rows.push_back({"  quorums of keyspace", each.keyspaces, *each.local_quorums ? "local" : "global"});
   }
   if (!changes.name_region.empty())
-    rows.push_back({"  rename region", kDefaultRegion, "to " + changes.name_region});
+    rows.push_back({"  rename region", std::string(kDefaultRegion), "to " + changes.name_region});
   return rows;
 }
 
@@ -56,40 +56,38 @@ std::string WithoutMovesText(const ClusterPlan& plan) {
              : "no data moves";
 }
 
+void PrintPlannedMoves(const Session& session, const ClusterPlan& plan) {
+  if (plan.moves.empty())
+    return session.Say(session.terminal ? health::Sentence(WithoutMovesText(plan)) : WithoutMovesText(plan));
+  Table table = {{{"FROM"}, {"TO"}, {"RANGES"}, {"KEYS"}, {"SIZE", Shown::kAlways, "BYTES"}}};
+  const auto add = [&](const Cell& from, const Cell& to, const PlannedMove& move) {
+    table.rows.push_back({from, to, CountCell(move.ranges), CountCell(move.keys), BytesCell(move.bytes)});
+  };
+  for (const PlannedMove& move : plan.moves)
+    add(session.NodeCell(move.from), session.NodeCell(move.to), move);
+  add(TextCell("total", "all"), "", SumOfMoves(plan));
+  session.PrintTable(std::move(table));
+}
+
 void PrintPlanForPipe(const Session& session, const ClusterPlan& plan) {
   session.Print("plan " + ToHex(plan.hash) + " for layout " + std::to_string(plan.base_epoch));
-  session.Print(ChangeRows(plan.changes));
-  Table rows = {{"FROM", "TO", "RANGES", "KEYS", "BYTES"}};
-  const auto add = [&](const std::string& from, const PlannedMove& move) {
-    rows.push_back(
-        {from, move.to, std::to_string(move.ranges), std::to_string(move.keys), std::to_string(move.bytes)});
-  };
-  for (const PlannedMove& move : plan.moves) add(move.from, move);
-  add("all", SumOfMoves(plan));
-  plan.moves.empty() ? session.Say(WithoutMovesText(plan)) : session.Print(rows);
+  session.PrintTable({{}, ChangeRows(plan.changes)});
+  PrintPlannedMoves(session, plan);
   const auto decimals = [](double number) { return absl::StrFormat("%.3f", number); };
-  session.Print(Table{{"LARGEST SHARE", "OWNED", "REPLICATED", "(1 is what its weight asks for)"},
-                      {"before", decimals(plan.before.owned), decimals(plan.before.replicated), ""},
-                      {"after", decimals(plan.after.owned), decimals(plan.after.replicated), ""}});
+  session.PrintTable({{{"LARGEST SHARE"}, {"OWNED"}, {"REPLICATED"}, {"(1 is what its weight asks for)"}},
+                      {{"before", decimals(plan.before.owned), decimals(plan.before.replicated), ""},
+                       {"after", decimals(plan.after.owned), decimals(plan.after.replicated), ""}}});
 }
 
 void PrintPlanForTerminal(const Session& session, const ClusterPlan& plan) {
   session.Say("Planned changes:");
   for (const auto& row : ChangeRows(plan.changes)) {
-    session.PrintWrapped(ReplaceNodeIds(absl::StrCat(row[0], " ", row[1], " ", row[2]),
+    session.PrintWrapped(ReplaceNodeIds(absl::StrCat(row[0].text, " ", row[1].text, " ", row[2].text),
                                         [&](const std::string& id) { return session.labels.Label(id); }),
                          4);
   }
-  session.Say("");
-  TerminalTable table{{{"FROM"}, {"TO"}, NumberColumn("RANGES"), NumberColumn("KEYS"), NumberColumn("SIZE")}};
-  const auto add = [&](const std::string& from, const std::string& to, const PlannedMove& move) {
-    table.rows.push_back({from, to, HumanCount(move.ranges), HumanCount(move.keys), HumanBytes(move.bytes)});
-  };
-  for (const PlannedMove& move : plan.moves)
-    add(session.labels.Label(move.from), session.labels.Label(move.to), move);
-  add("total", "", SumOfMoves(plan));
-  plan.moves.empty() ? session.Say(health::Sentence(WithoutMovesText(plan)))
-                     : session.PrintTable(std::move(table));
+  session.PrintGap();
+  PrintPlannedMoves(session, plan);
   session.Say("\nThe fullest member will hold " + Percent(plan.after.replicated) +
               " of its fair share (now " + Percent(plan.before.replicated) + ").");
   if (session.wide)

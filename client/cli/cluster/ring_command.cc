@@ -30,16 +30,6 @@ Json RingJson(const ClusterInfo& info) {
   return {{"layout", info.layout_epoch}, {"members", members}};
 }
 
-Table RingForPipe(const std::vector<NodeStatus>& members) {
-  constexpr double kWholeRingCharacters = 40;
-  Table rows = {{"NODE", "ADDRESS", "TOKENS", "OWNED", ""}};
-  for (const NodeStatus& node : members) {
-    rows.push_back({node.id, node.address, std::to_string(node.tokens.size()), Percent(node.owned),
-                    std::string(static_cast<size_t>(std::lround(node.owned * kWholeRingCharacters)), '#')});
-  }
-  return rows;
-}
-
 constexpr size_t kStripCharacters = 50;
 
 std::string TokenStrip(const std::vector<uint64_t>& tokens) {
@@ -51,34 +41,37 @@ std::string TokenStrip(const std::vector<uint64_t>& tokens) {
   return strip;
 }
 
-TerminalTable TokensInOrder(const NodeLabels& labels, const std::vector<NodeStatus>& members) {
+Table TokensInOrder(const NodeLabels& labels, const std::vector<NodeStatus>& members) {
   std::multimap<uint64_t, std::string> owners;  // Members of different regions may share a token.
   for (const NodeStatus& node : members) {
     const std::string label = labels.Label(node.id);
     for (const uint64_t token : node.tokens) owners.emplace(token, label);
   }
-  TerminalTable table{{{"TOKEN"}, NumberColumn("POSITION"), {"NODE"}}};
+  Table table = {{{"TOKEN"}, {"POSITION"}, {"NODE"}}};
   for (const auto& [token, owner] : owners)
-    table.rows.push_back({ToHex(token), Percent(static_cast<double>(token) / 0x1p64), owner});
+    table.rows.push_back({ToHex(token), NumberCell(Percent(static_cast<double>(token) / 0x1p64)), owner});
   return table;
 }
 
 void DrawStrips(const Session& session, std::vector<NodeStatus> members) {
-  using enum TerminalTable::Shown;
-  SortByName(members);
+  constexpr double kBarCharacters = 40;  // In a pipe, a bar shows the share instead.
+  using enum Shown;
+  if (session.terminal) SortByName(members);
   const bool has_zones = !std::ranges::all_of(members, [](const auto& node) { return node.zone.empty(); });
-  TerminalTable table{{{"NODE"},
-                       {"ID"},
-                       {.title = "ADDRESS", .shown = kIfWide},
-                       {.title = "ZONE", .shown = has_zones ? kIfItFits : kIfWide},
-                       NumberColumn("WEIGHT", kIfWide),
-                       NumberColumn("TOKENS", kIfItFits),
-                       NumberColumn("SHARE"),
-                       NumberColumn("0%                      50%                   100%")}};
+  Table table = {{{"NODE"},
+                  {"ID", kAlways, kNotPiped},
+                  {"ADDRESS", kIfWide},
+                  {"ZONE", has_zones ? kIfItFits : kIfWide, kNotPiped},
+                  {"WEIGHT", kIfWide, kNotPiped},
+                  {"TOKENS", kIfItFits},
+                  {"SHARE", kAlways, "OWNED"},
+                  {"0%                      50%                   100%", kAlways, ""}}};
   for (const NodeStatus& node : members) {
-    table.rows.push_back({session.labels.Name(node.id), session.labels.ShortId(node.id), node.address,
-                          node.zone.empty() ? "-" : node.zone, HumanCount(node.weight),
-                          HumanCount(node.tokens.size()), Percent(node.owned), TokenStrip(node.tokens)});
+    const std::string bar(static_cast<size_t>(std::lround(node.owned * kBarCharacters)), '#');
+    table.rows.push_back({TextCell(session.labels.Name(node.id), node.id), session.labels.ShortId(node.id),
+                          node.address, OrDash(node.zone), CountCell(node.weight),
+                          CountCell(node.tokens.size()), NumberCell(Percent(node.owned)),
+                          NumberCell(TokenStrip(node.tokens), bar)});
   }
   session.PrintTable(std::move(table));
 }
@@ -105,8 +98,7 @@ void ShowRing(Session& session) {
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   std::erase_if(info->nodes, [](const NodeStatus& node) { return !node.member; });
   if (session.json) return session.Print(RingJson(*info));
-  if (session.terminal) return DrawRing(session, info->nodes);
-  session.Print(RingForPipe(info->nodes));
+  session.terminal ? DrawRing(session, info->nodes) : DrawStrips(session, info->nodes);
 }
 
 }  // namespace

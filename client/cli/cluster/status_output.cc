@@ -22,10 +22,6 @@ bool MayHoldOldCopies(const ClusterInfo& info, const NodeStatus& node) {
   return info.active_layouts != 1 || !std::ranges::all_of(info.keyspaces, is_everywhere);
 }
 
-std::string KeysText(const NodeStatus& node) {
-  return std::string(node.keys_exact ? "" : "~") + std::to_string(node.keys);
-}
-
 // "up", "up, filling", "down 12s", "up, step sync", "given up".
 std::string StateText(const ClusterInfo& info, const NodeStatus& node) {
   if (node.given_up) return "given up";  // what it last said of itself no longer matters
@@ -57,97 +53,88 @@ bool ShowsRegions(const ClusterInfo& info) {
   });
 }
 
-// Scripts read these lines and columns, so they stay as they are.
-void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
+Cell StateCell(const Session& session, const ClusterInfo& info, const NodeStatus& node,
+               const health::NodeState& state) {
+  const Colour colour = state.severity == health::Severity::kUnavailable ? Colour::kRed
+                        : state.severity == health::Severity::kWarning   ? Colour::kYellow
+                                                                         : Colour::kNone;
+  const std::string all = StateText(info, node);
+  return TextCell(session.wide && node.member ? all : state.word, all, colour);
+}
+
+// Of more than `most`, those that are simply up are left out first.
+std::vector<NodeStatus> NodesToShow(std::vector<NodeStatus> nodes, const health::Health& report,
+                                    size_t most) {
+  SortByName(nodes);
+  if (nodes.size() <= most) return nodes;
+  std::ranges::stable_partition(nodes,
+                                [&](const NodeStatus& node) { return report.StateOf(node.id).word != "up"; });
+  nodes.resize(most);
+  return nodes;
+}
+
+void PrintNodeTable(const Session& session, const ClusterInfo& info, const health::Health& report,
+                    const NodeLabels& labels) {
+  constexpr size_t kRowsMax = 24;
+  using enum Shown;
+  const bool zones =
+      std::ranges::any_of(info.nodes, [](const NodeStatus& node) { return !node.zone.empty(); });
+  Table table = {{{"NODE"},
+                  {"ID", kAlways, kNotPiped},
+                  {"ADDRESS"},
+                  {"REGION", kOnlyInPipe, kNotPiped},
+                  {"ZONE", zones ? kIfItFits : kIfWide},
+                  {"STATE"},
+                  {"TOKENS", kIfWide},
+                  {"SHARE", kIfItFits, "OWNED"},
+                  {"KEYS"},
+                  {"COLLECTIBLE", kIfWide},
+                  {"DATA", kIfWide, "BYTES"},
+                  {"HINTS HELD", kIfWide},
+                  {"OWED", kIfWide},
+                  {"DISK", kAlways, "OCCUPIED"},
+                  {"VERSION", kIfItFits},
+                  {"SCRUBBED", kIfWide},
+                  {"REGION", kOnlyInPipe, kNotPiped}}};
+  // A terminal has the region beside the zone. In a pipe it comes last, so that the other columns keep their
+  // places.
+  if (ShowsRegions(info)) {
+    table.columns[3].shown = kAlways;
+    table.columns.back().piped_title = "REGION";
+  }
+  for (const NodeStatus& node :
+       session.terminal ? NodesToShow(info.nodes, report, session.wide ? SIZE_MAX : kRowsMax) : info.nodes) {
+    const std::string about = node.keys_exact ? "" : "~";
+    const std::string region(RegionOrDefault(node.region));
+    table.rows.push_back(
+        {TextCell(labels.Name(node.id), node.id), labels.ShortId(node.id), OrDash(node.address), region,
+         OrDash(node.zone), StateCell(session, info, node, report.StateOf(node.id)),
+         CountCell(node.tokens.size()), NumberCell(Percent(node.owned)),
+         NumberCell(node.keys == 0 ? "0" : about + HumanCount(node.keys), about + std::to_string(node.keys)),
+         CountCell(node.collectible), BytesCell(node.bytes), CountCell(node.hints_held),
+         CountCell(node.hints_owed),
+         node.occupied_bytes == 0 ? NumberCell("-") : BytesCell(node.occupied_bytes), OrDash(node.version),
+         ScrubbedText(node), region});
+  }
+  const size_t hidden = info.nodes.size() - table.rows.size();
+  session.PrintTable(std::move(table));
+  if (hidden > 0) session.Print("... and " + HumanCount(hidden) + " more. --wide shows all.");
+}
+
+// Scripts read these lines, so they stay as they are.
+void PrintStatusForScripts(const Session& session, const ClusterInfo& info, const health::Health& report,
+                           const NodeLabels& labels) {
   session.Print("cluster " + (info.cluster_id == 0 ? "not formed yet" : ToHex(info.cluster_id)) +
                 "  layout " + std::to_string(info.layout_epoch) + "  " +
                 (info.active_layouts > 1 ? "its data moves  " : "") +
                 (info.converged ? "converged" : "not converged"));
-  Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
-                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION", "SCRUBBED"}};
-  const bool regions = ShowsRegions(info);
-  if (regions) rows[0].emplace_back("REGION");
-  for (const NodeStatus& node : info.nodes) {
-    rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(info, node),
-                    std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
-                    std::to_string(node.collectible), std::to_string(node.bytes),
-                    std::to_string(node.hints_held), std::to_string(node.hints_owed),
-                    node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
-                    node.version.empty() ? "-" : node.version, ScrubbedText(node)});
-    if (regions) rows.back().emplace_back(RegionOrDefault(node.region));
-  }
-  session.Print(rows);
+  PrintNodeTable(session, info, report, labels);
   for (const Leaver& leaver : info.leavers) session.Print(LeaverText(leaver));
   session.Print("last complete backup: " +
                 (info.last_backup_ms == 0 ? "none" : backup::TimeText(info.last_backup_ms)));
   if (!info.layout_blocked.empty())
     session.Print("members and keyspaces cannot be changed: " + info.layout_blocked);
   if (!info.rebalance_waits_for.empty()) session.Print(WaitText(info.rebalance_waits_for));
-}
-
-// Only the worst that there is to say of the node.
-TerminalTable::Cell StateCell(const NodeStatus& node) {
-  if (node.given_up) return {"given up", Colour::kRed};
-  if (!node.member) return node.state == "up" ? "not added" : "gone";
-  if (node.state == "suspect" && !node.refuses_writes.empty()) return {"read-only", Colour::kRed};
-  if (node.state != "up") return {"down", Colour::kRed};
-  if (node.closed) return {"closed", Colour::kRed};
-  if (!node.refuses_writes.empty()) return {"read-only", Colour::kYellow};
-  if (node.damaged || node.compactions_stopped) return {"damaged", Colour::kYellow};
-  if (node.filling) return {"refilling", Colour::kYellow};
-  if (node.abstains || node.layout_vote_lost) return {"no vote", Colour::kYellow};
-  if (!node.stop_claimed_by.empty()) return {"may stop", Colour::kYellow};
-  return "up";
-}
-
-// Of more than `most`, those that are simply up are left out first.
-std::vector<NodeStatus> NodesToShow(std::vector<NodeStatus> nodes, size_t most) {
-  SortByName(nodes);
-  if (nodes.size() <= most) return nodes;
-  std::ranges::stable_partition(nodes, [](const NodeStatus& node) { return StateCell(node).text != "up"; });
-  nodes.resize(most);
-  return nodes;
-}
-
-void PrintNodeTable(const Session& session, const ClusterInfo& info, const NodeLabels& labels) {
-  constexpr size_t kRowsMax = 24;
-  using enum TerminalTable::Shown;
-  const bool zones =
-      std::ranges::any_of(info.nodes, [](const NodeStatus& node) { return !node.zone.empty(); });
-  TerminalTable table = {.columns = {{"NODE"},
-                                     {"ID"},
-                                     {"ADDRESS"},
-                                     {"ZONE", false, zones ? kIfItFits : kIfWide},
-                                     {"STATE"},
-                                     {"SHARE", true, kIfItFits},
-                                     {"KEYS", true},
-                                     {"DISK", true},
-                                     {"VERSION", false, kIfItFits},
-                                     {"TOKENS", true, kIfWide},
-                                     {"DATA", true, kIfWide},
-                                     {"COLLECTIBLE", true, kIfWide},
-                                     {"HINTS HELD", true, kIfWide},
-                                     {"OWED", true, kIfWide},
-                                     {"SCRUBBED", false, kIfWide}}};
-  constexpr int kRegionColumn = 3;
-  const bool regions = ShowsRegions(info);
-  if (regions) table.columns.insert(table.columns.begin() + kRegionColumn, TerminalTable::Column{"REGION"});
-  for (const NodeStatus& node : NodesToShow(info.nodes, session.wide ? SIZE_MAX : kRowsMax)) {
-    TerminalTable::Cell state = StateCell(node);
-    if (session.wide && node.member) state.text = StateText(info, node);
-    const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
-    table.rows.push_back(
-        {labels.Name(node.id), labels.ShortId(node.id), or_dash(node.address), or_dash(node.zone), state,
-         Percent(node.owned), (node.keys_exact || node.keys == 0 ? "" : "~") + HumanCount(node.keys),
-         node.occupied_bytes == 0 ? "-" : HumanBytes(node.occupied_bytes), or_dash(node.version),
-         HumanCount(node.tokens.size()), HumanBytes(node.bytes), HumanCount(node.collectible),
-         HumanCount(node.hints_held), HumanCount(node.hints_owed), ScrubbedText(node)});
-    auto& row = table.rows.back();
-    if (regions) row.emplace(row.begin() + kRegionColumn, std::string(RegionOrDefault(node.region)));
-  }
-  const size_t hidden = info.nodes.size() - table.rows.size();
-  session.PrintTable(std::move(table));
-  if (hidden > 0) session.Print("... and " + HumanCount(hidden) + " more. --wide shows all.");
 }
 
 std::string RegionLagText(const health::RegionHealth& region) {
@@ -157,16 +144,15 @@ std::string RegionLagText(const health::RegionHealth& region) {
 
 void PrintRegionTable(const Session& session, const std::vector<health::RegionHealth>& regions) {
   if (regions.empty()) return;
-  TerminalTable table = {
-      .columns = {{"REGION"}, {"STATE"}, {"UP", true}, {"BEHIND", true}, {"HINTS OWED", true}}};
+  Table table = {{{"REGION"}, {"STATE"}, {"UP"}, {"BEHIND"}, {"HINTS OWED"}}};
   for (const health::RegionHealth& region : regions) {
     const bool serves = region.state == "recovering" || region.state == "degraded";
     const Colour colour = region.state == "healthy" ? Colour::kNone : serves ? Colour::kYellow : Colour::kRed;
     table.rows.push_back({region.name,
                           {region.state, colour},
-                          absl::StrCat(region.up, "/", region.members),
-                          RegionLagText(region),
-                          HumanCount(region.hints_owed)});
+                          NumberCell(absl::StrCat(region.up, "/", region.members)),
+                          NumberCell(RegionLagText(region)),
+                          CountCell(region.hints_owed)});
   }
   session.PrintTable(std::move(table));
   for (const health::RegionHealth& region : regions) session.PrintWrapped(region.loss, 2);
@@ -212,7 +198,7 @@ void PrintVerdict(const Session& session, const health::Health& report, const No
                        : report.verdict == "unavailable" ? Colour::kRed
                                                          : Colour::kYellow);
   for (const health::Finding& finding : report.findings) {
-    if (session.terminal) session.Print(std::string());
+    session.PrintGap();
     session.PrintWrapped(HeadingOf(finding, labels, now_ms, session.wide), 2);
     std::string about = finding.cause + " " + finding.impact;
     absl::StripAsciiWhitespace(&about);
@@ -233,7 +219,7 @@ void PrintStatus(const Session& session, const ClusterInfo& info, const health::
   if (session.json) return session.Print(StatusJson(info, report));
   const NodeLabels labels(info, /*whole_ids=*/session.wide || !session.terminal);
   if (!session.terminal) {
-    PrintStatusForScripts(session, info);
+    PrintStatusForScripts(session, info, report, labels);
     for (const health::RegionHealth& region : report.regions) {
       session.Print(absl::StrCat("region ", region.name, " is ", region.state, ": ", region.up, " of ",
                                  region.members, " up, lag ", RegionLagText(region), ". ", region.loss));
@@ -243,7 +229,7 @@ void PrintStatus(const Session& session, const ClusterInfo& info, const health::
   PrintVerdict(session, report, labels, now_ms);
   session.Print(std::string());
   PrintRegionTable(session, report.regions);
-  PrintNodeTable(session, info, labels);
+  PrintNodeTable(session, info, report, labels);
   PrintStatusFooter(session, info, labels, now_ms);
 }
 

@@ -24,16 +24,16 @@ Json NodesJson(const std::vector<NodeStatus>& nodes) {
   return json;
 }
 
-TerminalTable ReplicaTable(const Location& location, bool wide) {
+Table ReplicaTable(const Location& location, bool wide) {
   ClusterInfo known;
   known.nodes = location.primaries;
   known.nodes.insert(known.nodes.end(), location.fallbacks.begin(), location.fallbacks.end());
   const NodeLabels labels(known, wide);
-  TerminalTable table = {.columns = {{"ROLE"}, {"NODE"}, {"ID"}, {"ADDRESS"}, {"STATE"}, {"ZONE"}}};
+  Table table = {.columns = {{"ROLE"}, {"NODE"}, {"ID"}, {"ADDRESS"}, {"STATE"}, {"ZONE"}}};
   for (const NodeStatus& node : known.nodes) {
     table.rows.push_back({table.rows.size() < location.primaries.size() ? "primary" : "fallback",
                           labels.Name(node.id), labels.ShortId(node.id), node.address, node.state,
-                          node.zone.empty() ? "-" : node.zone});
+                          OrDash(node.zone)});
     if (!node.region.empty()) table.rows.back().emplace_back(node.region);
   }
   if (!known.nodes.empty() && !known.nodes.front().region.empty()) table.columns.push_back({"REGION"});
@@ -134,7 +134,7 @@ void Inspect(Session& session, const std::string& key) {
   AddBytes(json, "key", key);
   if (state.ok()) DescribeValues(session, *state, now_ms, json);
   json["replicas"] = NodesJson(location->primaries);
-  TerminalTable table = ReplicaTable({.primaries = location->primaries}, session.wide || !session.terminal);
+  Table table = ReplicaTable({.primaries = location->primaries}, session.wide || !session.terminal);
   table.columns.push_back({"COPY"});
   for (size_t i = 0; i < dumps.size(); ++i) {
     const std::string copy = StateOfCopy(DotsOf(dumps[i].get(), now_ms), state);

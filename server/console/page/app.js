@@ -1,5 +1,5 @@
 // The frame around the screens, and the loop that keeps them current.
-import { Finding, FindingLink, healthOf, levelOf } from "./health.js";
+import { Finding, FindingLink, healthOf, levelOf, outdated } from "./health.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Nodes, Overview } from "./nodes.js";
 import { ask, html } from "./parts.js";
@@ -10,13 +10,14 @@ import { clock, count, labelled } from "./words.js";
 
 const SCREENS = { Overview, Nodes, Ring, Keyspaces, Movement, Repair, Hints, Deletes };
 
-function Console({ cluster }) {
+function Console({ known }) {
+  const cluster = known.lost || known.error ? outdated(known) : known;
   const [asked, chosen] = location.hash.slice(1).split("/");
   const screen = Object.keys(SCREENS).find((name) => name.toLowerCase() === asked) ?? "Overview";
   const { verdict, summary, findings } = healthOf(cluster);
   // The worst finding is on every screen, the others where they belong.
   const here = findings.filter((finding, i) => screen === "Overview" || (i === 0 && levelOf(finding.severity) !== "note") ||
-    (chosen ? finding.nodes.includes(chosen) : finding.screens.includes(asked)));
+    (chosen && screen === "Nodes" ? finding.nodes.includes(chosen) : finding.screens.includes(asked)));
   const Shown = screen === "Overview" ? Finding : FindingLink;
   const awaited = cluster.nodes.filter((node) => node.state === "UP" && !node.answered_ms && !node.silent).length;
   document.title = `${summary} ${screen} · Gyre`;
@@ -33,10 +34,11 @@ function Console({ cluster }) {
         ${here.map((finding) => html`<${Shown} key=${finding.kind} finding=${finding} cluster=${cluster} />`)}
       </div>
       ${awaited > 0 && html`<p class="dim">Rates, disks and certificates are incomplete. Nodes still to be asked: ${count(awaited)}.</p>`}
+      ${cluster.isOld && cluster.epoch > 0 && html`<p class="mark warning">Everything below is as it was at ${clock(cluster.status_ms)}.</p>`}
       ${cluster.epoch > 0 && html`<${SCREENS[screen]} cluster=${cluster} chosen=${chosen} />`}
     </main>
     <footer>
-      ${cluster.epoch > 0 && `Cluster ${cluster.id}, layout ${cluster.epoch}, as ${cluster.endpoint} saw it at ${clock(cluster.status_ms)}. `}
+      ${cluster.epoch > 0 && `Cluster ${cluster.id}, layout ${cluster.epoch}, as ${known.endpoint} saw it at ${clock(cluster.status_ms)}. `}
       This page is read-only. <a href="vendor/licences.txt">Licences</a>
     </footer>`;
 }
@@ -45,7 +47,7 @@ let cluster = { nodes: [] };
 let heard = Date.now();
 
 function show() {
-  render(html`<${Console} cluster=${cluster} />`, document.getElementById("console"));
+  render(html`<${Console} known=${cluster} />`, document.getElementById("console"));
 }
 
 // The console answers when it has news, so it sets the pace.

@@ -1,10 +1,18 @@
 // Shows the verdict and the findings of health.h, with names in place of ids.
 import { Command, html, linkTo } from "./parts.js";
-import { clock, count, duration, withNames, wordsOf } from "./words.js";
+import { clock, count, duration, isUp, nameOf, withNames, wordsOf } from "./words.js";
 
 // The style of each verdict and severity. The others look like a note.
 const LEVELS = { healthy: "fine", warning: "warning", degraded: "warning", unavailable: "critical", unreachable: "critical", lost: "critical" };
 export const levelOf = (word) => LEVELS[word] ?? "note";
+
+// What is known without fresh answers.
+export function outdated(cluster) {
+  const server = cluster.lost && cluster.nodes.find((node) => node.id === cluster.served_by);
+  const others = cluster.nodes.filter((node) => node !== server && node.member && isUp(node)).slice(0, 3);
+  const nodes = cluster.nodes.map((node) => ({ ...node, word: `was ${node.word}`, severity: "note" }));
+  return { ...cluster, nodes, isOld: true, server, endpoint: others.map((node) => node.address).join(",") || cluster.endpoint };
+}
 
 // Without fresh answers, the last verdict must not pass for the present one.
 export function healthOf(cluster) {
@@ -15,7 +23,10 @@ export function healthOf(cluster) {
       impact: "Any figures below are out of date.", steps: [{ text, commands: [command] }], nodes: [], screens: [],
     }],
   });
-  if (cluster.lost) return blind("The console does not answer.", cluster.lost, "Start it again, with its --port if it had one:", "gyre console");
+  if (cluster.server) {
+    return blind(`${nameOf(cluster.server)}, which serves this page, does not answer.`, cluster.lost, "Look at the cluster through the other nodes:", "gyre console");
+  }
+  if (cluster.lost) return blind("The console does not answer.", cluster.lost, "Start it again, and open the new address that it prints. Each run has its own:", "gyre console");
   if (cluster.error) return blind("No node answers.", cluster.error, "Start the nodes, or check the network. Then ask again:", "gyre cluster status");
   return cluster.health ?? { verdict: "checking", summary: "Asking the cluster…", findings: [] };
 }

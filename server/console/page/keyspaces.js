@@ -19,7 +19,7 @@ function Keys({ keys, partitions }) {
         ${ranking("Large partitions", keys.large_partitions, number("Limit used", (row) => row.number, percent), "At 100% new keys are refused.", "Partition")}
       </div>`}
     <div class="columns">
-      ${ranking("Hot keys", hot(keys.hot), share, "Keys that get at least 1% of the sampled calls.")}
+      ${ranking("Hot keys", hot(keys.hot), share, "Keys that got at least 1% of the calls of the last 30 to 60 seconds, by a sample.")}
       ${ranking("Large keys", keys.large, number("Value", (row) => row.number, bytes), "The largest puts of the last hour, from 16 KiB on.")}
     </div>`;
 }

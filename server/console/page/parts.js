@@ -13,18 +13,30 @@ export async function ask(path) {
   return response.status === 204 ? null : response.json();
 }
 
-// What `show` makes of the JSON at `path`, which is asked for again when `version` changes.
+// What `show` makes of the JSON at `path`, which is asked for again when `version` changes, and after an error.
 export class Fetched extends Component {
   componentDidMount() { this.load(); }
   componentDidUpdate(before) { if (before.path !== this.props.path || before.version !== this.props.version) this.load(); }
+  componentWillUnmount() {
+    this.ended = true;
+    clearTimeout(this.retry);
+  }
 
   async load() {
     const { path } = this.props;
+    clearTimeout(this.retry);
     const state = await ask(path).then((found) => ({ found, error: null }), (error) => ({ error: error.message }));
-    if (path === this.props.path) this.setState(state);
+    if (this.ended || path !== this.props.path) return;
+    clearTimeout(this.retry);
+    if (state.error) this.retry = setTimeout(() => this.load(), 2000);
+    this.setState({ ...state, path });
   }
 
-  render({ show }, { found, error }) { return error ? html`<p class="dim">${error}</p>` : found && show(found); }
+  // `without` is shown while there is no answer for this path.
+  render({ show, path, without }, state) {
+    if (state.path !== path) return without;
+    return state.error ? [html`<p class="dim">${state.error}</p>`, without] : state.found && show(state.found);
+  }
 }
 
 export const Card = ({ title, wide, children }) => html`<section class="card ${wide ? "wide" : ""}"><h2>${title}</h2>${children}</section>`;
@@ -41,11 +53,12 @@ export class Command extends Component {
     getSelection().selectAllChildren(code);
     // Plain HTTP from another machine has no clipboard but the old one.
     const copied = await (navigator.clipboard?.writeText(code.textContent).then(() => true, () => false) ?? document.execCommand("copy"));
-    this.setState({ said: copied ? "Copied" : "Selected" });
+    this.setState({ said: copied ? "Copied" : "Selected", of: code.textContent });
   };
 
-  render({ words, cluster }, { said }) {
+  render({ words, cluster }, state) {
     const reach = words[0] === "gyre" && cluster.endpoint ? ["--endpoints", cluster.endpoint, ...cluster.flags] : [];
+    const said = state.of === [...words, ...reach].map(quoted).join(" ") ? state.said : null;
     const shown = [...words, ...reach].map((word, i) => [i > 0 && " ", html`<span class=${i < words.length ? "" : "dim"}>${quoted(word)}</span>`]);
     return html`
       <div class="command">

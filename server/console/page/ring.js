@@ -1,9 +1,10 @@
 // Who owns what, how even that is, and the way of a key.
 import { inOrder, stateMark, zoneColumn } from "./nodes.js";
 import { Card, Component, Fetched, Figures, Table, byName, html, linkTo, nodeColumn, number, text } from "./parts.js";
-import { count, isUp, keyText, many, nameOf, percent, sum } from "./words.js";
+import { count, isUp, keyParameter, keyText, many, nameOf, percent, sum } from "./words.js";
 
 const HUES = 8;
+const KEY_BASE64_MAX = Math.ceil((4096 * 4) / 3);
 const pointAt = (part, radius) => `${(radius * Math.sin(2 * Math.PI * part)).toFixed(2)} ${(-radius * Math.cos(2 * Math.PI * part)).toFixed(2)}`;
 
 // A track for each node, or where there are more nodes than hues for each zone, or else for up and down.
@@ -39,15 +40,30 @@ function Way({ location, cluster }) {
     const node = cluster.nodes.find((each) => each.id === id);
     return node && html`<li>${linkTo(node)} ${role}${node.region && ` in ${node.region}`}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
   };
+  const { primaries, fallbacks, old_primaries: old = primaries } = location;
+  const former = old.filter((id) => !primaries.includes(id));
+  const replica = (id) => step(old.includes(id) ? "holds a copy" : "is a new replica, which may still lack the key")(id);
   return html`
     <p>${location.partition_base64 ? `The token of its partition “${keyText(location.partition_base64)}”` : "Its token"} is <code>${location.token}</code>. Its replicas follow clockwise, in different zones where possible:</p>
-    <ol>${location.primaries.map(step("holds a copy"))}${location.fallbacks.slice(0, 3).map(step("is a fallback"))}</ol>`;
+    <ol>
+      ${primaries.map(replica)}${former.map(step("is an old replica, which keeps its copy during the rebalance"))}
+      ${fallbacks.filter((id) => !former.includes(id)).slice(0, 3).map(step("is a fallback"))}
+    </ol>`;
 }
 
 export class Ring extends Component {
-  state = { key: "" };
+  // The look-up is kept in the address, as #ring/QUERY, so that it survives a reload and the way back.
+  lookUp(change) {
+    const query = new URLSearchParams({ ...Object.fromEntries(this.asked()), ...change });
+    history.replaceState(null, "", `#ring/${query}`);
+    this.forceUpdate();
+  }
+  asked() { return new URLSearchParams(location.hash.split("/")[1]); }
 
-  render({ cluster }, { key, chosen, keyspace = cluster.keyspaces[0]?.name }) {
+  render({ cluster }, { chosen }) {
+    const key = this.asked().get("key") ?? "";
+    const keyspace = (cluster.keyspaces.find(({ name }) => name === this.asked().get("keyspace")) ?? cluster.keyspaces[0])?.name;
+    const version = `${cluster.epoch} ${cluster.moving}`;
     // The members of each region share the whole ring, so one region is shown at a time.
     const regions = cluster.health?.regions?.map(({ id }) => id) ?? [];
     const region = regions.includes(chosen) ? chosen : regions[0];
@@ -57,12 +73,14 @@ export class Ring extends Component {
     const load = (node) => node.replicated / node.weight / fair;
     const zones = [...new Set(owners.map((node) => node.zone))].sort(byName).map((id) => ({ id, nodes: owners.filter((node) => node.zone === id) }));
     const ofZone = (field) => (zone) => sum(zone.nodes, (node) => node[field]);
-    const located = (show) => html`<${Fetched} path="api/locate?${new URLSearchParams({ keyspace, key })}" version=${cluster.epoch} show=${show} />`;
     const picture = (ring) => {
-      const draw = (location) => html`
-        <${Picture} ring=${ring} members=${members} owners=${owners} region=${region} token=${location?.token} />
-        <div class="stack" aria-live="polite">${location && html`<${Way} location=${location} cluster=${cluster} />`}</div>`;
-      return key ? located(draw) : draw();
+      const draw = (location, note) => html`
+        <div class="stack" aria-live="polite">${location ? html`<${Way} location=${location} cluster=${cluster} />` : note}</div>
+        <${Picture} ring=${ring} members=${members} owners=${owners} region=${region} token=${location?.token} />`;
+      const key_base64 = keyParameter(key);
+      if (key_base64.length > KEY_BASE64_MAX) return draw(null, "A key has at most 4,096 bytes.");
+      if (!key) return draw();
+      return html`<${Fetched} path="api/locate?${new URLSearchParams({ keyspace, key_base64 })}" version=${version} show=${draw} without=${draw()} />`;
     };
     return html`
       ${region && html`
@@ -78,14 +96,14 @@ export class Ring extends Component {
       <div class="columns">
         <${Card} title="Where a key lives">
           <div class="row">
-            <label>Key <input name="key" value=${key} autocomplete="off" autocapitalize="off" onInput=${({ target }) => this.setState({ key: target.value })} /></label>
+            <label>Key <input name="key" value=${key} autocomplete="off" autocapitalize="off" onInput=${({ target }) => this.lookUp({ key: target.value })} /></label>
             <label>Keyspace
-              <select value=${keyspace} onChange=${({ target }) => this.setState({ keyspace: target.value })}>
+              <select value=${keyspace} onChange=${({ target }) => this.lookUp({ keyspace: target.value })}>
                 ${cluster.keyspaces.map(({ name }) => html`<option>${name}</option>`)}
               </select>
             </label>
           </div>
-          <${Fetched} path="api/ring" version=${cluster.epoch} show=${picture} />
+          <${Fetched} path="api/ring" version=${version} show=${picture} />
         <//>
         <${Card} title="Ownership" wide>
           <p class="dim">“Share” counts the keys whose first replica a node is. “Stores” counts all its keys in the keyspace “default”.</p>

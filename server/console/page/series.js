@@ -33,10 +33,10 @@ export const CHARTS = {
     title: "CPU use by thread", format: percent, least: 0.1,
     lines: (history) => ["lane", "courier", "commit", "readers", "pages", "grpc", "rocksdb"].flatMap((name) => one(`most/busy/${name}`, { lane: "event loop", courier: "encoder" }[name] ?? name)(history)),
   },
-  stored: { title: "Data", format: bytes, least: 4096, binary: true, lines: one("store_bytes", "all stores") },
+  stored: { title: "Disk used", format: bytes, least: 4096, binary: true, lines: one("occupied_bytes", "all nodes") },
   moved: { title: "Streamed per second", format: bytes, least: 4096, binary: true, lines: one("moved_bytes", "keys and records") },
   repaired: { title: "Sent by anti-entropy", format: rate, least: 4, lines: one("repaired", "records") },
   held: { title: "Hints held", format: compact, least: 4, lines: one("hints_held", "hints") },
   delivered: { title: "Hints delivered", format: rate, least: 4, lines: one("hints_delivered", "hints") },
-  collectible: { title: "Rows to be collected", format: compact, least: 4, lines: one("collectible", "rows") },
+  collectible: { title: "Tombstones and expiring values", format: compact, least: 4, lines: one("collectible", "rows") },
 };

@@ -47,7 +47,10 @@ export function labelled(cluster) {
 }
 export const nameOf = (node) => node.label;
 // Sentences refer to a node as "ID" or "ID (NAME)".
-export const withNames = (text, cluster) => text.replace(/\b([0-9a-f]{16})\b( \(\S+\))?/g, (all, id) => cluster.byId?.get(id)?.label ?? all);
+export const withNames = (text, cluster) => text.replace(/\b([Nn]ode )?([0-9a-f]{16})\b( \(\S+\))?/g, (all, noun = "", id) => {
+  const label = cluster.byId?.get(id)?.label;
+  return label ? (/^node\b/.test(label) ? "" : noun) + label : all;
+});
 
 // One word of a shell's command, whatever is in it.
 export const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
@@ -55,8 +58,14 @@ export const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word
 // The inverse, for a command that a node has quoted. Quoting its words again keeps a wrong one harmless.
 export const wordsOf = (line) => (line.match(/(?:'[^']*'|\\.|[^ ])+/gs) ?? []).map((word) => word.replace(/'([^']*)'|\\(.)/gs, "$1$2"));
 
-// As the command line shows one that is no text.
+// A key that would not survive being copied is shown in base64.
 export function keyText(base64) {
-  const text = new TextDecoder().decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
-  return /[\p{C}\ufffd]/u.test(text) ? `base64:${base64}` : text;
+  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
+  return /[\p{C}\ufffd]|[^\S ]|^ | $|^base64:/u.test(text) ? `base64:${base64}` : text;
+}
+
+// The inverse, in the base64 of URLs.
+export function keyParameter(text) {
+  const base64 = text.startsWith("base64:") ? text.slice(7).trim() : btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
+  return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }

@@ -256,15 +256,22 @@ grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* c
                                                   v1::NodeStatsReply* reply) {
   reply->set_node(ToString(backend_.self));
   backend_.stats(*request, *reply);
-  for (LargeKeys::Large& key : backend_.counters.large_keys.Look(backend_.clock.Read().steady)) {
+  const Micros now = backend_.clock.Read().steady;
+  const std::shared_ptr<const View> view = backend_.state.view();
+  const auto exists = [&](const std::string& keyspace) {
+    return view != nullptr && FindKeyspace(*view, keyspace).ok();
+  };
+  for (LargeKeys::Large& key : backend_.counters.large_keys.Look(now)) {
+    if (!exists(key.keyspace)) continue;
     v1::LargeKey& wire = *reply->add_large_keys();
     wire.set_keyspace(std::move(key.keyspace));
     wire.set_key(std::move(key.key));
     wire.set_bytes(key.bytes);
   }
-  HotKeys::Report hot = backend_.counters.hot_keys.Look();
+  HotKeys::Report hot = backend_.counters.hot_keys.Look(now);
   reply->set_calls(hot.calls);
   for (HotKeys::Hot& key : hot.keys) {
+    if (!exists(key.keyspace)) continue;
     v1::HotKey& wire = *reply->add_hot_keys();
     wire.set_keyspace(std::move(key.keyspace));
     wire.set_key(std::move(key.key));

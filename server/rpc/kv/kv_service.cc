@@ -77,7 +77,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
       FromResult(std::get<Result>(std::move(result.result)), result.layout_epoch, wire);
       *reply = Serialize(wire);
     } else if (!absl::IsCancelled(result.status)) {
-      backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
+      backend_.counters.NoteAnswer(result.status.code());
       if (result.refusal) {
         v1::Refusal wire;
         FromRefusal({.result = std::move(result.result), .refusal = result.refusal}, wire);

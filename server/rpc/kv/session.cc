@@ -132,6 +132,7 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   if (is_behind && std::holds_alternative<ChangesResult>(result.result))
     result = {.status = TooManyReplies()};
   const bool failed = !result.status.ok();
+  backend_.counters.NoteAnswer(result.status.code());
   FromResult(std::move(result), reply);
   size_t bytes = reply.ByteSizeLong();
   if (bytes > kSmallReplyBytes && !backend_.admission.HasRoomForReply()) {
@@ -144,7 +145,6 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
     }
     bytes = reply.ByteSizeLong();
   }
-  if (failed) backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
   outgoing_.back().bytes += bytes;
   return bytes;
 }

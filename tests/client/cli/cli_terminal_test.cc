@@ -9,20 +9,30 @@ namespace gyre::cli {
 namespace {
 
 TEST(Terminal, NumbersAlignToTheRightAndColourTakesNoRoom) {
-  const TerminalTable table{{{"STATE"}, NumberColumn("KEYS"), {""}},
-                            {{{"up", Colour::kGreen}, "1,234,567", ""}, {"\x1b\n", "2", "x"}}};
+  const Table table{{{"STATE"}, {"KEYS"}, {""}},
+                    {{{"up", Colour::kGreen}, CountCell(1'234'567), ""}, {"\x1b\n", "2", "x"}}};
   EXPECT_EQ(Rendered(table, {}), "STATE          KEYS\nup        1,234,567\n\\x1b\\x0a          2  x\n");
   EXPECT_EQ(Rendered(table, {.colour = true}),
             "STATE          KEYS\n\x1b[32mup\x1b[0m        1,234,567\n\\x1b\\x0a          2  x\n");
 }
 
+TEST(Terminal, APipeGetsItsOwnColumnsAndExactNumbers) {
+  const Table table{{{"NODE"},
+                     {"ID", Shown::kAlways, kNotPiped},
+                     {"SIZE", Shown::kIfWide, "BYTES"},
+                     {"BAR", Shown::kOnlyInPipe}},
+                    {{TextCell("ant", "0123456789abcdef"), "01234567", BytesCell(1536), "#"}}};
+  EXPECT_EQ(Rendered(table, {.terminal = false}),
+            "NODE              BYTES  BAR\n0123456789abcdef  1536   #\n");
+  EXPECT_EQ(Rendered(table, {.wide = true}), "NODE  ID           SIZE\nant   01234567  1.5 KiB\n");
+}
+
 TEST(Terminal, OptionalColumnsGoBeforeTextIsCut) {
-  using enum TerminalTable::Shown;
+  using enum Shown;
   const auto row = [](size_t length, bool wide) {
-    const std::string lines = Rendered(
-        {{{"A"}, NumberColumn("B", kIfItFits), NumberColumn("C", kIfItFits), NumberColumn("D", kIfWide)},
-         {{std::string(length, 'a'), "1", "2", "3"}}},
-        {.wide = wide});
+    const std::string lines = Rendered({{{"A"}, {"B", kIfItFits}, {"C", kIfItFits}, {"D", kIfWide}},
+                                        {{std::string(length, 'a'), "1", "2", "3"}}},
+                                       {.wide = wide});
     return lines.substr(lines.find('\n') + 1);
   };
   EXPECT_EQ(row(94, false), std::string(94, 'a') + "  1  2\n");
@@ -36,7 +46,8 @@ TEST(Terminal, ACutSplitsNoCharacter) {
   std::string key;
   for (int i = 0; i < 200; ++i) key += "\u20ac";
   for (const std::string ends : {"", "a", "ab"})
-    EXPECT_TRUE(IsUtf8(Rendered({{{"KEY"}}, {{std::string(ends).append(key).append(ends)}}}, {})));
+    EXPECT_TRUE(
+        IsUtf8(Rendered({{Column{"KEY"}}, {{Cell(std::string(ends).append(key).append(ends))}}}, {})));
 }
 
 TEST(Terminal, SentencesBreakBetweenWords) {
@@ -62,15 +73,15 @@ TEST(Terminal, Units) {
 }
 
 TEST(Terminal, TheSummaryOfANodeAddsUpItsSeries) {
-  const Table rows =
+  const Table table =
       NodeSummary({.counters = {{R"(gyre_requests_total{code="OK",operation="get"})", 1000},
                                 {R"(gyre_requests_total{code="UNAVAILABLE",operation="get"})", 2},
                                 {R"(gyre_requests_total{code="OK",operation="put"})", 1},
                                 {"gyre_hints_held", 3},
                                 {"gyre_hints_held_bytes", 2048}}});
-  EXPECT_EQ(rows.at(0).at(1), "1,002 gets, 1 put");
-  EXPECT_EQ(rows.at(3).at(1), "0 rows (with tombstones and internal rows), 0 B to compact");
-  EXPECT_EQ(rows.at(7).at(1), "3 held (2.0 KiB), 0 delivered");
+  EXPECT_EQ(table.rows.at(0).at(1).text, "1,002 gets, 1 put");
+  EXPECT_EQ(table.rows.at(3).at(1).text, "0 rows (with tombstones and internal rows), 0 B to compact");
+  EXPECT_EQ(table.rows.at(7).at(1).text, "3 held (2.0 KiB), 0 delivered");
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ class NodeNames(unittest.TestCase):
         ant = id_of(cluster.nodes[0])
         for command, pattern in (
                 ("cluster ring", rf"\nant +{ant[:8]} .*% +[.|2-9+]{{50}}\n"),
-                ("cluster digests", r"\ndefault +[0-9a-f:]{33}  ant "),
+                ("cluster digests", r"\nant +default +[0-9a-f:]{33}  "),
                 ("cluster moves", r"\nant +none\n"),
                 ("cluster hints", r"^No hints are waiting"),
                 ("cluster plan --weight ant=2", r"\n  weight ant 2\n"),
@@ -62,7 +62,7 @@ class NodeNames(unittest.TestCase):
         self.assertIn("node ant is up", self.shown(cluster, f"cluster give-up {ant} --yes", code=1))
         self.assertEqual(json.loads(self.shown(cluster, "-o json node stats --node ant"))["node"], ant)
 
-        self.assertIn("\x1b[33mpaused\x1b[0m", self.shown(cluster, "cluster moves pause"))
+        self.assertIn("\x1b[33mthe next rebalance waits", self.shown(cluster, "cluster moves pause"))
         for variable in ("NO_COLOR=1", "TERM=dumb"):
             self.assertNotIn("\x1b", self.shown(cluster, "cluster moves", variables=[variable]))
 

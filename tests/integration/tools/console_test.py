@@ -122,7 +122,7 @@ class InABrowser(unittest.TestCase):
             self.browser.sees(*said[:2], seconds=SECONDS)
             self.assertEqual(bool(self.browser.find(".trouble")), screen == "overview")
         second.put(b"missed", b"v")
-        self.inspect("killed-hints", "hints", "Pending hints 1")
+        self.inspect("killed-hints", "hints", "Hints owed 1")
         self.inspect("killed-deletes", "deletes", "it is down")
         self.inspect("killed", "overview", "2 of 3")
         self.browser.find(".command button")[0].send_keys("\n")
@@ -251,11 +251,12 @@ class InABrowser(unittest.TestCase):
         with console(endpoint) as address:
             self.browser.open(address)
             self.inspect("large", "overview", "3 nodes are down", "Every key has a quorum", "All are in zone zone-0", "UNAVAILABLE")
+            self.assertRegex(self.browser.text(), r"Calls, on [0-9]+ of 1,000 nodes")
             self.inspect("large-ring", "ring", "128,000 tokens", "25 of 1,000")
             self.browser.go("keyspaces")
             self.browser.find("input")[0].send_keys("<B")
             self.inspect("large-keyspaces", "keyspaces", f"{MARKUP} 3, quorum, quorum siblings – 100,000,000")
-        self.names("The console does not answer.")
+        self.names("The console does not answer.", "open the new address that it prints")
 
 
 class FromTheTerminal(ClusterTest):

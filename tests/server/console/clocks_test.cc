@@ -32,7 +32,7 @@ TEST(HealthOfClocks, OnlyAMajorityCallsAClockWrong) {
   cluster.Lasts(1, "clock_off", 1000);
   EXPECT_THAT(cluster.Judge().findings.at(0).title, testing::EndsWith("has a wrong clock"));
   cluster.Lasts(2, "clock_off", 1000);
-  EXPECT_EQ(cluster.Judge().findings.at(0).title, "2 nodes disagree with others on the time");
+  EXPECT_EQ(cluster.Judge().findings.at(0).title, "4 nodes disagree on the time");
   EXPECT_THAT(cluster.Judge().findings.at(0).cause, testing::EndsWith("it is unknown which are wrong."));
 }
 

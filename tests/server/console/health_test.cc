@@ -318,8 +318,6 @@ TEST(Health, TheAdviceOnACertificateFitsAPod) {
 
 TEST(Health, OnlyTheClustersOwnErrorsDegradeIt) {
   MadeUpCluster cluster(3);
-  cluster.Lasts(2, "calls_failed", 10'000);
-  EXPECT_EQ(Gist(cluster), "healthy past-errors");
   cluster.Lasts(2, "calls_fail", 10'000);
   History::Point& rates = cluster.reports[MadeUpCluster::Id(2)].last;
   rates = {{"calls/put", 100}, {"errors/FAILED_PRECONDITION", 50}};

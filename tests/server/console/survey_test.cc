@@ -63,8 +63,9 @@ TEST(Survey, CombinesHistoriesAsFarAsAllHaveTold) {
   survey.TakeStats(ToString(NodeId{1}),
                    StatsWith({{{"calls", 1}, {"least/free", 5}, {"most/busy", 3}}, {{"calls", 9}}}), 1);
   survey.TakeStats(ToString(NodeId{2}), StatsWith({{{"calls", 2}, {"least/free", 7}, {"most/busy", 4}}}), 1);
-  EXPECT_EQ(survey.HistoryOfAll().DebugString(),
-            StatsWith({{{"calls", 3}, {"least/free", 5}, {"most/busy", 4}}}).history().DebugString());
+  EXPECT_EQ(
+      survey.HistoryOfAll().DebugString(),
+      StatsWith({{{"calls", 3}, {"least/free", 5}, {"most/busy", 4}, {"nodes", 2}}}).history().DebugString());
 }
 
 TEST(History, KeepsAnHourAndFollowsAClockThatIsSetBack) {

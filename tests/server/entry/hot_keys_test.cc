@@ -9,10 +9,10 @@ namespace {
 GetCall Get(const std::string& key) { return {.keyspace = "default", .key = key}; }
 
 TEST(HotKeysTest, AHotKeyIsFoundAmongManyOthers) {
-  HotKeys hot;
+  RecentHotKeys hot;
   constexpr int kCalls = 200000;
-  for (int i = 0; i < kCalls; ++i) hot.Note(i % 10 == 0 ? Get("hot") : Get(std::to_string(i)));
-  const HotKeys::Report report = hot.Look();
+  for (int i = 0; i < kCalls; ++i) hot.Note(i % 10 == 0 ? Get("hot") : Get(std::to_string(i)), {});
+  const HotKeys::Report report = hot.Look({});
   ASSERT_EQ(report.keys.size(), HotKeys::kPlaces);
   EXPECT_EQ(report.keys[0].key, "hot");
   EXPECT_EQ(report.keys[0].keyspace, "default");
@@ -21,20 +21,22 @@ TEST(HotKeysTest, AHotKeyIsFoundAmongManyOthers) {
 }
 
 TEST(HotKeysTest, CallsWithoutAKeyAreNotCounted) {
-  HotKeys hot;
-  for (int i = 0; i < 10000; ++i) hot.Note(ScanCall{.keyspace = "default"});
-  EXPECT_TRUE(hot.Look().keys.empty());
-  EXPECT_EQ(hot.Look().calls, 0u);
+  RecentHotKeys hot;
+  for (int i = 0; i < 10000; ++i) hot.Note(ScanCall{.keyspace = "default"}, {});
+  EXPECT_TRUE(hot.Look({}).keys.empty());
+  EXPECT_EQ(hot.Look({}).calls, 0u);
 }
 
-TEST(HotKeysTest, WhatIsNoLongerHotIsForgotten) {
-  HotKeys hot;
-  for (uint64_t i = 0; i < HotKeys::kHalveAfter * HotKeys::kSampleEvery / 2; ++i) hot.Note(Get("yesterday"));
-  for (uint64_t i = 0; i < 4 * HotKeys::kHalveAfter * HotKeys::kSampleEvery; ++i) hot.Note(Get("today"));
-  const HotKeys::Report report = hot.Look();
-  ASSERT_EQ(report.keys.size(), 2u);
-  EXPECT_EQ(report.keys[0].key, "today");
-  EXPECT_LT(report.keys[1].calls, report.keys[0].calls / 16);
+TEST(HotKeysTest, WhatIsNoLongerHotIsForgottenWithinAMinute) {
+  RecentHotKeys hot;
+  for (int i = 0; i < 100'000; ++i) hot.Note(Get("earlier"), Seconds(30));
+  for (int i = 0; i < 1000; ++i) hot.Note(Get("now"), Seconds(89));
+  EXPECT_EQ(hot.Look(Seconds(89)).keys.at(0).key, "earlier");
+  ASSERT_EQ(hot.Look(Seconds(90)).keys.size(), 1u);
+  EXPECT_EQ(hot.Look(Seconds(90)).keys[0].key, "now");
+  EXPECT_EQ(hot.Look(Seconds(120)).calls, 0u);
+  for (int i = 0; i < 1000; ++i) hot.Note(Get("later"), Seconds(150));
+  EXPECT_EQ(hot.Look(Seconds(150)).keys.size(), 1u);
 }
 
 }  // namespace
