@@ -36,6 +36,41 @@ TEST_F(RegisterTraces, AReadShowsOnlyWhatIsDecided) {
   EXPECT_EQ(Get(a), "new");
 }
 
+TEST_F(RegisterTraces, ARefusedConditionWritesNoRowUnlessItIsARetry) {
+  Put(a, "5");
+  cluster.Run(Millis(50));
+  int rows_proposed = 0;
+  hold = [&](size_t, size_t, const Message& message) {
+    const auto* const propose = std::get_if<peer::Propose>(&message.body);
+    rows_proposed += propose != nullptr && propose->record != nullptr ? 1 : 0;
+    return false;
+  };
+  PutCall if_absent = {.keyspace = "r", .key = "k", .value = "mine", .write_id = {1, 1}};
+  if_absent.if_version = 0;
+  if_absent.stamp_ms = NowMs();
+  PutCall add = {.keyspace = "r", .key = "k"};
+  add.delta = 1;
+  add.bounds.highest = 5;
+  for (const PutCall& refused : {if_absent, add})
+    EXPECT_TRUE(absl::IsAborted(cluster.Ask(a, refused).status));
+  EXPECT_EQ(rows_proposed, 0);
+  if_absent.retry = true;
+  EXPECT_TRUE(absl::IsAborted(cluster.Ask(a, if_absent).status));
+  EXPECT_GT(rows_proposed, 0);
+}
+
+TEST_F(RegisterTraces, AConditionIsJudgedByTheDecidedRowAndNotByTheCoordinators) {
+  Put(a, "old");
+  cluster.Run(Millis(50));
+  const RecordBytes deleted = EncodeRegister({}, BallotIn(1));
+  for (const size_t node : {b, c})
+    ASSERT_EQ(Ask(node, {.record = deleted}).result, peer::VoteResult::kGranted);
+  PutCall if_absent = PutOf("mine");
+  if_absent.if_version = 0;
+  EXPECT_TRUE(cluster.Ask(a, if_absent).status.ok());
+  EXPECT_EQ(Get(a), "mine");
+}
+
 // The rows of a scan through `node`, as "k=value", or the code of its error.
 std::string ScannedRows(ScriptedCluster& cluster, size_t node, ScanCall call = {.keyspace = "r"}) {
   std::string rows;

@@ -23,7 +23,48 @@ std::optional<int64_t> NumberIn(const Register& state) {
   return number;
 }
 
+// Before the condition, which a write that was done has made false itself. nullopt: certainly not done yet.
+std::optional<WriteOutcome> Recall(const Register& state, const RegisterCommand& command, uint64_t now_ms,
+                                   uint64_t drift_ms) {
+  const auto known = std::ranges::find(state.remembered, command.id, &RememberedWrite::id);
+  if (known != state.remembered.end()) return known->outcome;
+  constexpr WriteOutcome kForgotten = {WriteOutcome::Kind::kForgotten};
+  if (command.retry && command.stamp_ms <= state.forgotten_ms) return kForgotten;
+  if (command.proposed_ms != 0 && command.proposed_ms <= state.forgotten_ms) return kForgotten;
+  // Only its own retry can have been before a first attempt: so these pass however busy the key is.
+  const bool overtaken = command.stamp_ms != 0 && command.stamp_ms <= state.forgotten_retry_ms;
+  const bool from_future = command.stamp_ms > FreshStamp(state, now_ms) + drift_ms;
+  // It would be forgotten too soon for its retries.
+  const bool stale =
+      !command.retry && command.stamp_ms != 0 && command.stamp_ms + Register::kRememberedMs / 2 < now_ms;
+  if (overtaken || from_future || stale) return WriteOutcome{WriteOutcome::Kind::kWrongStamp};
+  return std::nullopt;
+}
+
+bool FailsCondition(const Register& state, const RegisterCommand& command) {
+  return command.if_version && *command.if_version != state.version;
+}
+
+bool IsOutOfBounds(int64_t sum, const RegisterCommand& command) {
+  return sum < command.bounds.lowest || sum > command.bounds.highest;
+}
+
 }  // namespace
+
+std::optional<WriteOutcome> RefusalByRead(const Register& state, const RegisterCommand& command,
+                                          uint64_t now_ms, uint64_t drift_ms) {
+  // A floor must get into the row, where it stops abandoned attempts.
+  if (command.retry || command.proposed_ms != 0 || command.version_above != 0) return std::nullopt;
+  if (HasExpired(state, now_ms) || Recall(state, command, now_ms, drift_ms)) return std::nullopt;
+  if (FailsCondition(state, command)) return WriteOutcome{WriteOutcome::Kind::kNotSo, state.version};
+  if (command.kind != RegisterCommand::Kind::kAdd || command.not_after_ms != 0 || state.version == 0)
+    return std::nullopt;
+  const std::optional<int64_t> number = NumberIn(state);
+  int64_t sum = 0;
+  if (!number || __builtin_add_overflow(*number, command.delta, &sum) || !IsOutOfBounds(sum, command))
+    return std::nullopt;
+  return WriteOutcome{WriteOutcome::Kind::kNotSo, state.version, *number};
+}
 
 RegisterDraft::RegisterDraft(std::optional<Register> base, Moment moment)
     : moment_(moment),
@@ -34,7 +75,8 @@ RegisterDraft::RegisterDraft(std::optional<Register> base, Moment moment)
 }
 
 WriteOutcome RegisterDraft::Write(RegisterCommand& command) {
-  if (const std::optional<WriteOutcome> recalled = Recall(command)) return *recalled;
+  if (const std::optional<WriteOutcome> recalled = Recall(state_, command, moment_.now_ms, moment_.drift_ms))
+    return *recalled;
   if (command.ttl_ms != 0) command.expires_ms = moment_.now_ms + std::exchange(command.ttl_ms, 0);
   const WriteOutcome outcome = Carry(command);
   command.made_version = outcome.version;
@@ -50,27 +92,10 @@ WriteOutcome RegisterDraft::Write(RegisterCommand& command) {
   return outcome;
 }
 
-// Before the condition, which a write that was done has made false itself. nullopt: certainly not done yet.
-std::optional<WriteOutcome> RegisterDraft::Recall(const RegisterCommand& command) const {
-  const auto known = std::ranges::find(state_.remembered, command.id, &RememberedWrite::id);
-  if (known != state_.remembered.end()) return known->outcome;
-  constexpr WriteOutcome kForgotten = {WriteOutcome::Kind::kForgotten};
-  if (command.retry && command.stamp_ms <= state_.forgotten_ms) return kForgotten;
-  if (command.proposed_ms != 0 && command.proposed_ms <= state_.forgotten_ms) return kForgotten;
-  // Only its own retry can have been before a first attempt: so these pass however busy the key is.
-  const bool overtaken = command.stamp_ms != 0 && command.stamp_ms <= state_.forgotten_retry_ms;
-  const bool from_future = command.stamp_ms > FreshStamp(state_, moment_.now_ms) + moment_.drift_ms;
-  // It would be forgotten too soon for its retries.
-  const bool stale = !command.retry && command.stamp_ms != 0 &&
-                     command.stamp_ms + Register::kRememberedMs / 2 < moment_.now_ms;
-  if (overtaken || from_future || stale) return WriteOutcome{WriteOutcome::Kind::kWrongStamp};
-  return std::nullopt;
-}
-
 WriteOutcome RegisterDraft::Carry(const RegisterCommand& command) {
   using enum WriteOutcome::Kind;
   const uint64_t found = state_.version;
-  if (command.if_version && *command.if_version != found) return {kNotSo, found};
+  if (FailsCondition(state_, command)) return {kNotSo, found};
   if (command.not_after_ms != 0 && moment_.now_ms > command.not_after_ms)
     return {kNotSo, found, kCameTooLate};
   if (command.kind == RegisterCommand::Kind::kDelete) {
@@ -83,7 +108,7 @@ WriteOutcome RegisterDraft::Carry(const RegisterCommand& command) {
     const std::optional<int64_t> number = NumberIn(state_);
     if (!number) return {kNoNumber, found};
     if (__builtin_add_overflow(*number, command.delta, &sum)) return {kOverflow, found};
-    if (sum < command.bounds.lowest || sum > command.bounds.highest) return {kNotSo, found, *number};
+    if (IsOutOfBounds(sum, command)) return {kNotSo, found, *number};
     state_.value = std::to_string(sum);
   } else {
     state_.value = command.value;

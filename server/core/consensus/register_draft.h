@@ -51,6 +51,11 @@ inline bool HasExpired(const Register& state, uint64_t now_ms) {
   return state.expires_ms != 0 && state.expires_ms <= now_ms;
 }
 
+// Whether a decided `state` is enough to refuse `command`, without a new row. That holds for the first
+// attempt of a write whose condition or bound fails, because no row would remember that refusal.
+std::optional<WriteOutcome> RefusalByRead(const Register& state, const RegisterCommand& command,
+                                          uint64_t now_ms, uint64_t drift_ms);
+
 class RegisterDraft {
  public:
   struct Moment {
@@ -69,7 +74,6 @@ class RegisterDraft {
   Register Finish();
 
  private:
-  std::optional<WriteOutcome> Recall(const RegisterCommand& command) const;
   WriteOutcome Carry(const RegisterCommand& command);
   void Erase();
 

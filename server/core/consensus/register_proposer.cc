@@ -130,9 +130,9 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   for (Waiting& waiting : round.waiting) {
     waiting.in_round = true;
     round.room = std::max(round.room, waiting.room);
-    may_read = may_read && waiting.command.kind == RegisterCommand::Kind::kGet;
     round.bar = std::max(round.bar, CounterOfVersion(waiting.command.version_above));
   }
+  may_read = may_read && NeedsOnlyRead(turn, round);
   if (may_read) return Ask(turn, round, Stage::kReading, {.row_key = round.row_key, .known = known});
 
   if (AwaitsOldReplicas(turn, round.replicas)) return Enter(turn, round, Stage::kPausing, kStragglers);
@@ -150,6 +150,19 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   assert(round.ballot > known);  // no ballot of this key is used twice
   Ask(turn, round, Stage::kPreparing,
       {.row_key = round.row_key, .ballot = round.ballot, .known = known, .room = round.room});
+}
+
+// This node's row may be old, so this is only a guess. ConcludeRead judges the writes by the decided row.
+bool RegisterProposer::NeedsOnlyRead(const Turn& turn, const Round& round) const {
+  std::optional<Register> own;
+  for (const Waiting& waiting : round.waiting) {
+    const RegisterCommand& command = waiting.command;
+    if (command.kind == RegisterCommand::Kind::kGet) continue;
+    if (!command.if_version && command.bounds == SumBounds{}) return false;
+    if (!own) own = DecodeRegister(round.tally.own).value_or(std::nullopt);
+    if (!own || !RefusalByRead(*own, command, NowMs(turn), clock_.drift_ms)) return false;
+  }
+  return true;
 }
 
 // Under a new name, so that answers to the stage before find nobody.
@@ -275,7 +288,22 @@ void RegisterProposer::CountRead(const Turn& turn, Round& round, int slot, const
   if (clock_.checked() ? HasExpired(*state, NowMs(turn)) : state->expires_ms != 0)
     return Begin(turn, round, /*may_read=*/false);
   ++counters_.reads;
-  Conclude(turn, round, state);
+  ConcludeRead(turn, round, state);
+}
+
+// A write that the decided row does not refuse needs a round of its own. It must not be guessed again.
+void RegisterProposer::ConcludeRead(const Turn& turn, Round& round,
+                                    const std::shared_ptr<const Register>& state) {
+  bool guessed_right = true;
+  for (Waiting& waiting : round.waiting) {
+    if (!waiting.in_round || waiting.command.kind == RegisterCommand::Kind::kGet) continue;
+    const std::optional<WriteOutcome> refusal =
+        RefusalByRead(*state, waiting.command, NowMs(turn), clock_.drift_ms);
+    waiting.outcome = refusal.value_or(WriteOutcome{});
+    waiting.in_round = refusal.has_value();
+    guessed_right = guessed_right && refusal;
+  }
+  Conclude(turn, round, state, /*may_read_next=*/guessed_right);
 }
 
 // The promises show no row, so the key is absent, and gets need not write that down. Those that came during
@@ -356,8 +384,8 @@ void RegisterProposer::Propose(const Turn& turn, Round& round) {
        .room = round.room});
 }
 
-void RegisterProposer::Conclude(const Turn& turn, Round& round,
-                                const std::shared_ptr<const Register>& state) {
+void RegisterProposer::Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state,
+                                bool may_read_next) {
   for (const Waiting& waiting : round.waiting) {
     if (!waiting.in_round) continue;
     ended_.push_back({.id = waiting.id,
@@ -372,7 +400,7 @@ void RegisterProposer::Conclude(const Turn& turn, Round& round,
   std::erase_if(round.waiting, [](const Waiting& waiting) { return waiting.in_round; });
   if (round.waiting.empty()) return Remove(round);
   round.failures = 0;
-  Begin(turn, round, /*may_read=*/true);
+  Begin(turn, round, may_read_next);
 }
 
 // Two that compete for a key pause for different times, and longer each time.

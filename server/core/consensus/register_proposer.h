@@ -1,8 +1,8 @@
 // Rounds of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without logs", 2018), one at a time for
 // each key. What comes meanwhile goes together in the next.
 //
-//   Reading ──▶ Preparing ──▶ Accepting        Reading is for gets alone, and mostly enough for them.
-//                  ▲  │          │
+//   Reading ──▶ Preparing ──▶ Accepting        Reading is for gets, and for writes that this node's row
+//                  ▲  │          │            would refuse. It is mostly enough for them.
 //                  │  ▼          │
 //                 Pausing ◀──────┘
 #pragma once
@@ -113,16 +113,19 @@ class RegisterProposer {
   };
 
   void Begin(const Turn& turn, Round& round, bool may_read);
+  bool NeedsOnlyRead(const Turn& turn, const Round& round) const;
   void Enter(const Turn& turn, Round& round, Stage stage, Micros patience);
   void Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question);
   static Micros SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
   void Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote);
   void CountRead(const Turn& turn, Round& round, int slot, const peer::Vote& vote);
+  void ConcludeRead(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state);
   static bool FoundNothingToWrite(const Round& round);
   void DropLateWrites(Round& round, uint64_t timestamp_ms);
   bool GoesOnWithoutTime(const Turn& turn, Round& round, bool value_expires);
   void Propose(const Turn& turn, Round& round);
-  void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state);
+  void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state,
+                bool may_read_next = true);
   void Lost(const Turn& turn, Round& round);
   void RefuseForRoom(const Turn& turn, Round& round, const absl::Status& why);
   void GiveUp(Round& round, const absl::Status& why);
