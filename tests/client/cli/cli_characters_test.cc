@@ -31,7 +31,8 @@ TEST_F(CharactersTest, ColumnsAreNoBytes) {
 
 TEST_F(CharactersTest, TablesStandInColumns) {
   testing::internal::CaptureStdout();
-  Session().Print(Table{{"zone", "n"}, {"K\xc3\xb6ln", "1"}, {"\xe6\x9d\xb1\xe4\xba\xac", "2"}, {"a", "3"}});
+  Session().PrintTable(
+      {{{"zone"}, {"n"}}, {{"K\xc3\xb6ln", "1"}, {"\xe6\x9d\xb1\xe4\xba\xac", "2"}, {"a", "3"}}});
   EXPECT_EQ(testing::internal::GetCapturedStdout(),
             "zone  n\nK\xc3\xb6ln  1\n\xe6\x9d\xb1\xe4\xba\xac  2\na     3\n");
 }
