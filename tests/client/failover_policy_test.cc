@@ -211,6 +211,7 @@ TEST_F(FailoverPolicyTest, SoDoesATimeoutThatTheNodeReportsIfItsAnswersUsuallyTa
 }
 
 TEST_F(FailoverPolicyTest, ANodeThatAnswersOnlyPingsGetsAThirdOfTheTimeout) {
+  statistics.health.OnTopology(3, {});
   ping_takes = 1ms;
   EXPECT_EQ(Stay(GetRequest{}), 160);
   EXPECT_EQ(Stay(GetRequest{}, 6s), 2000);
@@ -218,6 +219,7 @@ TEST_F(FailoverPolicyTest, ANodeThatAnswersOnlyPingsGetsAThirdOfTheTimeout) {
 }
 
 TEST_F(FailoverPolicyTest, ACallStaysWhileItsNodeAnswersOthers) {
+  statistics.health.OnTopology(3, {});
   const CallPtr get = Send(GetRequest{});
   for (int i = 0; i < 10; ++i) {
     Run(25ms);
@@ -228,6 +230,7 @@ TEST_F(FailoverPolicyTest, ACallStaysWhileItsNodeAnswersOthers) {
 }
 
 TEST_F(FailoverPolicyTest, AfterATimeoutAtTheSecondNodeCallsStayWithTheirFirst) {
+  statistics.health.OnTopology(3, {});
   ping_takes = 1ms;
   const CallPtr get = Send(GetRequest{});
   Run(160ms);
@@ -237,14 +240,15 @@ TEST_F(FailoverPolicyTest, AfterATimeoutAtTheSecondNodeCallsStayWithTheirFirst) 
 }
 
 TEST_F(FailoverPolicyTest, DistanceIsNoFailure) {
+  statistics.health.OnTopology(3, {});
   ping_takes = others_take = 200ms;
   policy.ProbeAnswered(now, 500ms);
   EXPECT_EQ(Stay(GetRequest{}), 480);
 }
 
-TEST_F(FailoverPolicyTest, TheOnlyNodeNeverCountsAsHung) {
+TEST_F(FailoverPolicyTest, TheOnlyNodeIsNeverLeftEarly) {
   others_take = 1h;
-  EXPECT_EQ(Stay(GetRequest{}, 6s), 2000);
+  EXPECT_EQ(Stay(GetRequest{}), 480);
 }
 
 TEST_F(FailoverPolicyTest, AfterAPauseOfTheClientTheOrderOfTheAnswersDoesNotMatter) {

@@ -112,8 +112,7 @@ Table MoversTable(const Session& session, const AllMoves& all) {
       return !node.paused ? refills : paused + (refills.empty() ? "" : ", " + refills);
     };
     // A pause outlasts its rebalance.
-    const std::string paused =
-        rebalances ? "paused" : "the next rebalance waits for gyre cluster moves resume";
+    const std::string paused = rebalances ? "paused" : "the next rebalance starts paused";
     table.rows.push_back({session.NodeCell(node.node), OrDash(is_known ? status->step : ""),
                           RateCell(node.bytes_per_second),
                           TextCell(remark(paused), remark("paused"), Colour::kYellow)});

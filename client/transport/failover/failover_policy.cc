@@ -163,7 +163,7 @@ TimePoint FailoverPolicy::EarlyFailoverAt(const Outstanding::Entry& call, TimePo
   const Duration third = Duration(call.options.time_allowed) / 3;
   const TimePoint after_third = std::max(call.early_at, call.added_at + third);
   if (call.history->is_trial) return after_third;
-  if (call.patience <= third) return TimePoint::max();
+  if (call.patience <= third || !statistics_.health.has_several_members()) return TimePoint::max();
   return std::max(after_third, std::max(heard_at, call.sent_at) + FairWait(call));
 }
 

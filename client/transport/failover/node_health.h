@@ -7,15 +7,15 @@
 //   kRefilling    if the cluster says so, except for linearizable calls      a topology says otherwise
 //   kSuspect      if the cluster says so                                     the same
 //   kDown         if the cluster says so                                     the same
-//   kEjected      after it has failed a call, or answered slowly             it serves such a call
+//   kEjected      for reads or for writes, after it has failed one, or       it serves such a call
+//                 answered slowly
 //   kStalled      after a hang, once its session is open again               20 times the hang's length
-//   kUnconnected  without a session, but only for a call that has already    its session opens
-//                 given up waiting for another node's connection
+//   kUnconnected  without a session, for a call that gave up on a connection its session opens
 //   kUnreachable  after a broken session or a failed probe                   its session opens, or for 1 s
 //                 after a hang, while it has no session                      as for kStalled
 //
-// If several rows apply, the last one counts. Each further failed probe doubles the second, and no such pause
-// exceeds 8 s. So a node that the cluster calls down is tried before one that has failed this client.
+// If several rows apply, the last one counts. Each further failed probe doubles the pause of 1 s. No pause,
+// also after a hang, exceeds 8 s. A node that is no replica of the key forwards the call.
 //
 // Among nodes of equal rank, the key's replicas come first. A linearizable call takes the first of those in
 // the preference list. For any other call, cluster/routing.h prefers the replica that fills the batches.
@@ -96,6 +96,7 @@ class NodeHealth {
   // Takes no lock for a healthy node.
   Rank RankOf(PeerId node, const CallTraits& call, TimePoint now) const;
   bool IsEjected(PeerId node, Access access, TimePoint now) const;
+  bool has_several_members() const { return members_ >= 2; }
   // The nodes whose NodeEvent::avoided_for has changed since the last call, with its new value.
   std::vector<std::pair<PeerId, std::string_view>> TakeChanges(TimePoint now);
 
@@ -128,8 +129,8 @@ class NodeHealth {
 
   // By PeerId: from when on the node is healthy, unless another event comes.
   std::vector<std::atomic<TimePoint>> healthy_from_ = std::vector<std::atomic<TimePoint>>(kNodesMax);
+  std::atomic<size_t> members_ = 0;
   mutable absl::Mutex mutex_;
-  size_t members_ ABSL_GUARDED_BY(mutex_) = 0;
   mutable std::map<PeerId, Record> records_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -62,7 +62,7 @@ class NodeNames(unittest.TestCase):
         self.assertIn("node ant is up", self.shown(cluster, f"cluster give-up {ant} --yes", code=1))
         self.assertEqual(json.loads(self.shown(cluster, "-o json node stats --node ant"))["node"], ant)
 
-        self.assertIn("\x1b[33mthe next rebalance waits", self.shown(cluster, "cluster moves pause"))
+        self.assertIn("\x1b[33mthe next rebalance starts paused", self.shown(cluster, "cluster moves pause"))
         for variable in ("NO_COLOR=1", "TERM=dumb"):
             self.assertNotIn("\x1b", self.shown(cluster, "cluster moves", variables=[variable]))
 

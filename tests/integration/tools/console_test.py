@@ -85,7 +85,7 @@ class InABrowser(unittest.TestCase):
         self.browser.go("ring")
         self.browser.find("input")[0].send_keys("a+b &c")
         token = re.search(r"[0-9a-f]{16}", cluster.cli("locate", "a+b &c").stdout.decode())[0]
-        self.inspect("quiet-ring", "ring", token, f"node-1 holds a copy in zone {MARKUP}")
+        self.inspect("quiet-ring", self.browser.run("return location.hash.slice(1)"), token, f"node-1 holds a copy in zone {MARKUP}")
         self.inspect("quiet-repair", "repair", "Converged yes")
         self.inspect("quiet-node", f"nodes/{id_of(node)}", MARKUP, "p99")
         self.inspect("quiet", "overview", QUIET, "p99", "Errors by code", "Free disk")

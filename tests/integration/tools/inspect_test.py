@@ -28,7 +28,7 @@ class Inspect(ClusterTest):
 
     def test_it_shows_sizes_and_expiry_without_values(self):
         nothing = self.nodes[0].get(b"cart").context
-        for value, ttl_ms in ((b"secret", 0), (b"secret" * 100_000, 3_600_000)):
+        for value, ttl_ms in ((b"secret", None), (b"secret" * 100_000, 3_600_000)):
             self.nodes[0].put(b"cart", value, context=nothing, ttl_ms=ttl_ms)
         wait_until("all copies are stored", lambda: self.copies("cart") == ["current"] * 3)
         small, large = self.inspect("cart")["values"]
@@ -41,7 +41,7 @@ class Inspect(ClusterTest):
         self.assertEqual(self.copies("absent", code=3), ["current"] * 3)
 
     def test_it_shows_the_copies_without_a_quorum(self):
-        self.assert_exit([0], self.cluster.cli("-k", "exact", "put", "leader", "ada"))
+        self.assert_exit(0, self.cluster.cli("-k", "exact", "put", "leader", "ada"))
         wait_until("all copies are stored", lambda: self.copies("-k", "exact", "leader") == ["current"] * 3)
         self.nodes[2].kill()
         self.assertEqual(self.copies("-k", "exact", "leader"), ["current", "current", "unreachable"])
@@ -49,8 +49,8 @@ class Inspect(ClusterTest):
         self.assertEqual(self.copies("-k", "exact", "leader", code=5), ["present", "unreachable", "unreachable"])
 
     def test_touch(self):
-        self.assert_exit([3], self.cluster.cli("-k", "exact", "touch", "session", "--ttl", "1h"))
-        self.assert_exit([0], self.cluster.cli("-k", "exact", "put", "session", "ada", "--ttl", "1m"))
+        self.assert_exit(3, self.cluster.cli("-k", "exact", "touch", "session", "--ttl", "1h"))
+        self.assert_exit(0, self.cluster.cli("-k", "exact", "put", "session", "ada", "--ttl", "1m"))
         self.assertEqual(self.cluster.cli("-k", "exact", "touch", "session", "--ttl", "1h").stdout, b"ada")
         self.assertGreater(self.inspect("-k", "exact", "session")["values"][0]["ttl_ms"], 60_000)
 
