@@ -69,6 +69,21 @@ std::string WriteIdOfAdd(std::string id, int64_t delta) {
   return id;
 }
 
+// An earlier copy of an add with a write id may have been applied. Only the key's replicas can rule that out.
+Client::Callback<PutResult> UnknownUnlessRefused(Client::Callback<PutResult> done) {
+  return [done = std::move(done)](const absl::StatusOr<PutResult>& result) {
+    const absl::Status& status = result.status();
+    const bool is_in_doubt =
+        absl::IsUnavailable(status) || absl::IsCancelled(status) || absl::IsPermissionDenied(status) ||
+        absl::IsUnauthenticated(status) ||
+        (absl::IsResourceExhausted(status) && ReasonOf(status) != Reason::kPartitionFull);
+    if (!is_in_doubt) return done(result);
+    done(absl::UnknownError(
+        "outcome unknown: an earlier copy of this add may have been applied. This one failed: " +
+        std::string(status.message())));
+  };
+}
+
 TimePoint LastStart(Connection& connection, milliseconds timeout) {
   return connection.Now() + std::min(timeout, kCallTimeoutMax);
 }
@@ -277,6 +292,7 @@ void InternalWrite::StartAdd(Client& client, std::string key, int64_t delta, con
                      .stamp_ms = options.first_sent_at_ms,
                      .lowest = options.lowest,
                      .highest = options.highest};
+  if (request.retry) done = UnknownUnlessRefused(std::move(done));
   StartCall<PutResult>(handle.connection, std::move(request),
                        {.kind = CallKind::kPut,
                         .timeout = options.timeout.value_or(client.timeout_),

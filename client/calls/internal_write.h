@@ -18,7 +18,7 @@ struct LateAttempts {
 };
 LateAttempts LateAttemptsOf(const absl::Status& write_status);
 
-// kv.proto explains the fields, under PutRequest. Deletes and adds use only the last one.
+// kv.proto explains the fields, under PutRequest. Deletes, adds and touches use only the last one.
 struct InternalWrite {
   bool beyond_partition_limit = false;
   uint64_t version_above = 0;
@@ -30,13 +30,15 @@ struct InternalWrite {
   // Client::AsyncPut, with these fields in addition to `options`.
   void Start(Client& client, std::string key, std::string value, const PutOptions& options,
              Client::Callback<PutResult> done) const;
-  // The same for Client::Put, AsyncDelete and AsyncAdd.
+  // The same for Client::Put, AsyncDelete, AsyncAdd and AsyncTouch.
   absl::StatusOr<PutResult> Run(Client& client, std::string key, std::string value,
                                 const PutOptions& options) const;
   void StartDelete(Client& client, std::string key, const DeleteOptions& options,
                    Client::Callback<DeleteResult> done) const;
   void StartAdd(Client& client, std::string key, int64_t delta, const AddOptions& options,
                 Client::Callback<PutResult> done) const;
+  void StartTouch(Client& client, std::string key, std::chrono::milliseconds ttl, const TouchOptions& options,
+                  Client::Callback<GetResult> done) const;
 };
 
 }  // namespace sdk_v1

@@ -9,6 +9,7 @@
 
 #include "client/base/callbacks.h"
 #include "client/calls/handle.h"
+#include "client/calls/internal_write.h"
 #include "gyre/client.h"
 
 namespace gyre {
@@ -48,13 +49,12 @@ struct Touching : std::enable_shared_from_this<Touching> {
           "the key kept changing until the timeout, so it was not touched; try again"));
     if (begun_ms == 0) begun_ms = found.now_ms;
     state = std::move(found);
-    client.AsyncPut(
-        key, state.values.front().bytes,
-        {.keyspace = keyspace,
-         .ttl = ttl,
-         .timeout = std::max(time_left(), milliseconds(1)),
-         .if_version = state.version()},
-        [self = shared_from_this()](const absl::StatusOr<PutResult>& put) { self->Written(put); });
+    write.Start(client, key, state.values.front().bytes,
+                {.keyspace = keyspace,
+                 .ttl = ttl,
+                 .timeout = std::max(time_left(), milliseconds(1)),
+                 .if_version = state.version()},
+                [self = shared_from_this()](const absl::StatusOr<PutResult>& put) { self->Written(put); });
   }
 
   void Written(const absl::StatusOr<PutResult>& put) {
@@ -71,6 +71,7 @@ struct Touching : std::enable_shared_from_this<Touching> {
 
   Client client;
   std::shared_ptr<Connection> connection;
+  InternalWrite write;
   std::string keyspace;
   std::string key;
   milliseconds ttl{};
@@ -84,17 +85,23 @@ struct Touching : std::enable_shared_from_this<Touching> {
 
 void Client::AsyncTouch(std::string key, milliseconds ttl, const TouchOptions& options,
                         Callback<GetResult> done) {
-  const milliseconds timeout = options.timeout.value_or(timeout_);
-  absl::Status status = InItsProcess(handle_->forks);
+  InternalWrite().StartTouch(*this, std::move(key), ttl, options, std::move(done));
+}
+
+void InternalWrite::StartTouch(Client& client, std::string key, milliseconds ttl, const TouchOptions& options,
+                               Client::Callback<GetResult> done) const {
+  const milliseconds timeout = options.timeout.value_or(client.timeout_);
+  absl::Status status = InItsProcess(client.handle_->forks);
   status.Update(CheckTimeout(timeout));
   if (ttl < std::chrono::seconds(1))
     status.Update(absl::InvalidArgumentError("the TTL of a touch must be at least a second"));
   if (!status.ok()) return Answer(done, std::move(status));
-  const auto touch = std::make_shared<Touching>(*this, handle_->connection);
-  touch->keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace;
+  const auto touch = std::make_shared<Touching>(client, client.handle_->connection);
+  touch->write = *this;
+  touch->keyspace = options.keyspace.empty() ? client.keyspace_ : options.keyspace;
   touch->key = std::move(key);
   touch->ttl = ttl;
-  touch->deadline = handle_->connection->Now() + timeout;
+  touch->deadline = client.handle_->connection->Now() + timeout;
   touch->done = std::move(done);
   touch->Read();
 }

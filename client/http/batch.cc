@@ -79,20 +79,21 @@ class Batch : public std::enable_shared_from_this<Batch> {
     };
     if (is_get && is_full_) return end(NoRoom());
     call.timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - env_.now());
+    HttpRequest request = {
+        .method = {}, .target = {}, .headers = {}, .body = std::move(value), .caller = caller_};
     // A write that starts just before its deadline would end with an unknown outcome.
-    if (*call.timeout * 4 < timeout_) {
-      return end(Refusal(503, absl::UnavailableError("the earlier operations of the batch used up its "
-                                                     "timeout, so this one was not started. Send it again")));
-    }
-    StartCall(env_, std::move(call),
-              {.method = {}, .target = {}, .headers = {}, .body = std::move(value), .caller = caller_}, end);
+    if (*call.timeout * 4 >= timeout_) return StartCall(env_, std::move(call), std::move(request), end);
+    end(ResponseToUnstarted(env_, call, request,
+                            absl::UnavailableError("the earlier operations of the batch used up its timeout, "
+                                                   "so this one was not started. Send it again")));
   }
 
   void End(size_t index, bool is_get, HttpResponse response) {
     if (const size_t bytes = response.body.size(); is_get && bytes > kBytesPerCall / 2) {
       // One value may exceed the limit by itself, or it could never be read.
       const size_t before = result_bytes_.fetch_add(bytes);
-      if ((before > 0 && before + bytes > kBatchResultBytesMax) || !Hold(bytes)) {
+      if ((before > 0 && before + bytes > kBatchResultBytesMax) || !memory_.server_has_room() ||
+          !Hold(bytes)) {
         is_full_ = true;
         response = NoRoom();
       }

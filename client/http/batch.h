@@ -14,6 +14,9 @@ inline constexpr size_t kBatchResultBytesMax = 16 << 20;
 // What all batches under way may hold together, for their calls and results. Threads: any.
 struct BatchMemory {
   size_t bytes_max = 0;
+  // A response with the result of a write cannot be dropped. So no value is added while slow readers hold
+  // this up.
+  std::function<bool()> server_has_room = [] { return true; };
   std::atomic<size_t> bytes = 0;
 };
 

@@ -120,16 +120,16 @@ class Write : public std::enable_shared_from_this<Write> {
           absl::UnavailableError("the gateway could not start the write within its timeout. Send it again"));
     }
     const auto done = [self = shared_from_this(), turn](auto result) {
-      if (self->ShouldGuessAgain(result.status())) return self->Send(turn);
+      if (self->ShouldGuessAgain(result.status())) return self->GuessAgain(turn);
       self->EndTurn(turn, result.status());
       result.ok() ? self->respond_(ResponseToWrite(self->call_, *std::move(result)))
                   : self->Fail(result.status());
     };
-    if (call_.operation == Operation::kTouch) {
-      return env_.client.AsyncTouch(call_.key, call_.ttl.value_or(milliseconds(0)),
-                                    {.keyspace = call_.keyspace, .timeout = left}, done);
-    }
     const InternalWrite write = {.timestamp_floor_ms = turn.floor_ms};
+    if (call_.operation == Operation::kTouch) {
+      return write.StartTouch(env_.client, call_.key, call_.ttl.value_or(milliseconds(0)),
+                              {.keyspace = call_.keyspace, .timeout = left}, done);
+    }
     if (call_.operation == Operation::kAdd) {
       return write.StartAdd(env_.client, call_.key, call_.delta,
                             {.keyspace = call_.keyspace,
@@ -170,6 +170,13 @@ class Write : public std::enable_shared_from_this<Write> {
     return if_version_ && call_.preconditions.Hold(*if_version_);
   }
 
+  // A caller that has left may have written the version that the guess has found, through another gateway.
+  void GuessAgain(const WriteOrder::Turn& turn) {
+    if (env_.now() < deadline_ - timeout_ / 4 && !identity_.caller.HasLeft()) return Send(turn);
+    env_.order.End(turn, WriteOrder::Outcome::kRefused);
+    Fail(absl::UnavailableError("the key kept changing, so the write was not applied. Send it again"));
+  }
+
   void EndTurn(const WriteOrder::Turn& turn, const absl::Status& status) {
     using enum WriteOrder::Outcome;
     env_.order.End(turn,
@@ -194,6 +201,11 @@ class Write : public std::enable_shared_from_this<Write> {
 };
 
 }  // namespace
+
+HttpResponse ResponseToUnstarted(CallEnv& env, const KeyCall& call, const HttpRequest& request,
+                                 const absl::Status& why) {
+  return ResponseToFailure(call, why, env.order.IsInDoubt(IdentityOf(call, request)));
+}
 
 void StartCall(CallEnv& env, KeyCall call, HttpRequest request, Respond respond) {
   if (call.operation == Operation::kGet) return StartGet(env, std::move(call), std::move(respond));

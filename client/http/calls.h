@@ -23,5 +23,8 @@ struct CallEnv {
 // For a list, or a call about one key. Never blocks. Calls `respond` once, from any thread, at most a second
 // after the call's timeout.
 void StartCall(CallEnv& env, KeyCall call, HttpRequest request, std::function<void(HttpResponse)> respond);
+// Takes into account that an earlier copy of the request may be in doubt.
+HttpResponse ResponseToUnstarted(CallEnv& env, const KeyCall& call, const HttpRequest& request,
+                                 const absl::Status& why);
 
 }  // namespace gyre::http

@@ -180,10 +180,10 @@ HttpResponse ResponseToFailure(const KeyCall& call, const absl::Status& status, 
   std::string message(status.message());
   int http_status = HttpStatusOf(call, status);
   if (ReasonOf(status) == Reason::kTooManySiblings) message += " (GET the key, then PUT with Gyre-Context)";
-  // An earlier copy may have gone through another gateway. Only the key's replicas can say that it has
-  // failed.
+  // An earlier copy may have gone through another gateway, so this one's own refusals say nothing about it.
   const bool has_key = !call.write_id.empty();
-  if (has_key && (http_status == 429 || http_status == 503)) http_status = 504;
+  if (has_key && (http_status == 429 || http_status == 503) && ReasonOf(status) != Reason::kPartitionFull)
+    http_status = 504;
   if (http_status == 504 && has_key) {
     message += ". The add may have been applied. Repeating it with the same Idempotency-Key is safe";
   } else if (http_status == 504 && call.operation == Operation::kTouch) {

@@ -30,7 +30,8 @@ Service::Service(Flags flags, Client client)
            .now = std::chrono::steady_clock::now,
            .after = [this](std::chrono::microseconds time,
                            std::function<void()> task) { server_->After(time, std::move(task)); }},
-      batch_memory_{.bytes_max = QuarterOfMemory(flags_)},
+      batch_memory_{.bytes_max = QuarterOfMemory(flags_),
+                    .server_has_room = [this] { return ServerHasRoom(); }},
       long_calls_(env_.client, AdminClient(flags_.endpoints, flags_.timeout, flags_.client_options().tls)) {}
 
 absl::Status Service::Start() {
@@ -85,6 +86,8 @@ absl::Status Service::StartMetricsServer() {
   return absl::OkStatus();
 }
 
+bool Service::ServerHasRoom() const { return server_->numbers().buffer_bytes <= QuarterOfMemory(flags_); }
+
 void Service::Stop() {
   long_calls_.Stop();
   server_->Stop(kStopPatience);
@@ -113,6 +116,12 @@ void Service::Handle(HttpRequest request, std::function<void(HttpResponse)> resp
   if (!call.ok()) return refuse(absl::IsUnimplemented(call.status()) ? 405 : 400, call.status());
   const Operation operation = call->operation;
   auto finish = [this, operation, respond = std::move(respond)](HttpResponse response) {
+    // The server would drop a get with status 429, which says that nothing has changed.
+    if (operation == Operation::kTouch && response.status == 200 && !ServerHasRoom()) {
+      response =
+          ResponseToFailure({.operation = operation},
+                            absl::UnknownError("this gateway has no memory for the value (--memory-mib)"));
+    }
     // A batch or a watch can have that status although no node answers.
     if (response.status == 200 && operation <= Operation::kList) has_served_ = true;
     Count(kOperationNames[static_cast<size_t>(operation)], response.status);

@@ -35,6 +35,7 @@ class Service {
  private:
   absl::Status StartMetricsServer();
   void CheckHealth();
+  bool ServerHasRoom() const;
   // Returns nullopt for any other request.
   std::optional<HttpResponse> ProbeOrMetrics(const HttpRequest& request) const;
   void Handle(HttpRequest request, std::function<void(HttpResponse)> respond);

@@ -107,9 +107,10 @@ void PrintNodeTable(const Session& session, const ClusterInfo& info, const healt
     const std::string about = node.keys_exact ? "" : "~";
     const std::string region(RegionOrDefault(node.region));
     table.rows.push_back(
-        {TextCell(labels.Name(node.id), node.id), labels.ShortId(node.id), OrDash(node.address), region,
-         OrDash(node.zone), StateCell(session, info, node, report.StateOf(node.id)),
-         CountCell(node.tokens.size()), NumberCell(Percent(node.owned)),
+        {TextCell(labels.Name(node.id), node.id), labels.ShortId(node.id),
+         TextCell(OrDash(node.address).text, node.address), region, OrDash(node.zone),
+         StateCell(session, info, node, report.StateOf(node.id)), CountCell(node.tokens.size()),
+         NumberCell(Percent(node.owned)),
          NumberCell(node.keys == 0 ? "0" : about + HumanCount(node.keys), about + std::to_string(node.keys)),
          CountCell(node.collectible), BytesCell(node.bytes), CountCell(node.hints_held),
          CountCell(node.hints_owed),

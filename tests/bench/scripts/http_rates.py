@@ -56,7 +56,7 @@ def leader_of(etcd: Etcd) -> str:
 
 def measure_routes(gateway: Gateway, script: pathlib.Path, options: argparse.Namespace) -> None:
     """The keyspace is partitioned by its keys' first five bytes, so that a range has a hundred keys."""
-    print("bytes   route           keys/s")
+    print("bytes   route   keys/s with one connection, with many")
     for size, count in ((100, 2000), (100_000, 200)):
         keys, value = [f"{size % 7}{number:06}" for number in range(count)], "v" * size
         pages = [keys[start:start + 100] for start in range(0, count, 100)]
@@ -73,11 +73,15 @@ def measure_routes(gateway: Gateway, script: pathlib.Path, options: argparse.Nam
             for page in pages:
                 gateway.batch(keyspace + "?timeout=1m", [{"op": "put", "key": key, "value": value} for key in page])
         for name, (keys_each, requests) in routes.items():
-            print(f"{size:<7} {name:16} {keys_each * rate(gateway.url, requests, script, options):6.0f}", flush=True)
+            # More batches of 10 MB would exceed the gateway's memory.
+            connections = options.connections if size * keys_each <= 1_000_000 else 4
+            rates = [keys_each * rate(gateway.url, requests, script, argparse.Namespace(seconds=options.seconds, connections=each))
+                     for each in (1, connections)]
+            print(f"{size:<7} {name:16} {rates[0]:14.0f} {rates[1]:8.0f}", flush=True)
         with gateway.watch(f"ranges?prefix={size % 7}") as events:
             begun = time.monotonic()
             next(event for event in events if event["event"] == "listed")
-            print(f"{size:<7} {'watch, listing':16} {count / (time.monotonic() - begun):6.0f}", flush=True)
+            print(f"{size:<7} {'watch, listing':16} {count / (time.monotonic() - begun):14.0f}", flush=True)
 
 
 def measure_idle_watches(gateway: Gateway, cluster: Cluster) -> None:

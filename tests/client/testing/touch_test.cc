@@ -76,6 +76,9 @@ TEST_F(AddWithId, CountsOnceForEachAmount) {
   cluster.Fail(Fault::kAnswerLost);
   EXPECT_TRUE(gyre::OutcomeUnknown(client.Add("stock", 5, options).status()));
   cluster.Mend();
+  cluster.Fail(Fault::kUnreachable);
+  EXPECT_TRUE(gyre::OutcomeUnknown(client.Add("stock", 5, options).status()));
+  cluster.Mend();
   EXPECT_EQ(other.Add("stock", 5, options)->sum, 5);
   EXPECT_EQ(other.Add("stock", -2, options)->sum, 3);
   EXPECT_TRUE(absl::IsInvalidArgument(client.Add("stock", 1, {.write_id = options.write_id}).status()));

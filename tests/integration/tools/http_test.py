@@ -2,6 +2,7 @@
 
 import base64
 import concurrent.futures
+import contextlib
 import json
 import os
 import re
@@ -241,6 +242,12 @@ class Api(ClusterTest):
         gets = json.dumps([{"op": "get", "key": "big"}] * 1000)
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
             self.assertLessEqual(set(pool.map(lambda _: gateway.ask("POST", "/v1/batch/heavy", gets).status, range(20))), {200, 429})
+        mixed = json.dumps([{"op": "put", "key": "small", "value": ""}] + [{"op": "get", "key": "big"}] * 16)
+        for _ in range(60):  # These responses cannot be dropped, and nobody reads them.
+            connection = self.enterContext(contextlib.closing(gateway.connect()))
+            send(connection, "POST", "/v1/batch/heavy", mixed)
+            self.assertEqual(self.enterContext(connection.getresponse()).status, 200)
+        self.assertLess(gateway.metric("buffer_bytes"), 64 << 20)
         with gateway.watch("heavy?from_now=true") as events:
             self.assertEqual(next(events), {"event": "started"})
             for number in range(100):
