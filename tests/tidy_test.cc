@@ -98,7 +98,7 @@ const Floor kFloors[] = {
     {"client/http/",
      {"client/http/", "client/calls/internal_write.h", "client/gateway/", "client/notation/", "gyre/",
       "proto/support/", "ring/rules.h"},
-     {"absl/", "boost/asio/", "nlohmann/", "prometheus/", "spdlog/", "pthread.h"}},
+     {"absl/", "boost/asio/", "boost/json/", "nlohmann/", "prometheus/", "spdlog/", "pthread.h"}},
     {"client/dynamodb/format/", {"client/dynamodb/", "storage/format/bytes.h"}, {"absl/strings/"}},
     {"client/dynamodb/description/", {"client/dynamodb/", "storage/format/sha256.h"}, {"absl/", "nlohmann/"}},
     {"client/dynamodb/item/",

@@ -79,7 +79,7 @@ class Prices:
 
     def keep_watching(self) -> None:
         while True:
-            connection = connect(15)  # A heartbeat arrives every five seconds.
+            connection = connect(30)  # A heartbeat arrives every ten seconds.
             try:
                 connection.request("GET", "/v1/watch/prices")
                 self.follow(connection.getresponse())

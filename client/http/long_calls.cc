@@ -4,8 +4,10 @@
 #include <memory>
 #include <pthread.h>
 #include <utility>
+#include <vector>
 
 #include "client/gateway/strings.h"
+#include "client/http/json_line.h"
 #include "client/http/response.h"
 #include "client/notation/notation.h"
 
@@ -97,8 +99,12 @@ HttpResponse LongCalls::ListKeyspaces(const KeyCall& call) const {
 
 void LongCalls::Tick() {
   const absl::MutexLock lock(&mutex_);
-  for (Running& running : running_) {
-    if (running.caller.HasLeft()) running.stop.request_stop();
+  std::vector<pollfd> callers;
+  callers.reserve(running_.size());
+  for (const Running& running : running_) callers.push_back(running.caller.AsPolled());
+  poll(callers.data(), callers.size(), /*timeout=*/0);
+  for (auto caller = callers.begin(); Running & running : running_) {
+    if ((caller++)->revents != 0) running.stop.request_stop();
     running.stream.WriteIfIdle(kHeartbeat, "{\"event\":\"heartbeat\"}\n");
   }
 }

@@ -21,7 +21,7 @@ namespace gyre::http {
 class LongCalls {
  public:
   static constexpr size_t kThreadsMax = 1024;  // A node serves no more watches than this.
-  static constexpr std::chrono::seconds kHeartbeat{5};
+  static constexpr std::chrono::seconds kHeartbeat{10};
 
   LongCalls(Client client, AdminClient admin) : client_(std::move(client)), admin_(std::move(admin)) {}
 

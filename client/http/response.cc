@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/gateway/strings.h"
+#include "client/http/json_line.h"
 #include "client/notation/notation.h"
 #include "gyre/client.h"
 
@@ -104,10 +105,6 @@ int HttpStatusOf(const KeyCall& call, const absl::Status& status) {
 }
 
 }  // namespace
-
-std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) + "\n";
-}
 
 HttpResponse ResponseToKeyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
   Json json = {{"keyspaces", Json::array()}};

@@ -5,8 +5,6 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <nlohmann/json.hpp>
-#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,9 +17,6 @@ namespace gyre::http {
 // A browser must not take a stored value for a page, and nobody may cache one.
 inline constexpr std::string_view kSafetyHeaders =
     "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n";
-
-// Ends with a line end. A message may quote bytes of the request that are not UTF-8, so those are replaced.
-std::string JsonLine(const nlohmann::ordered_json& json);
 
 HttpResponse ResponseToKeyspaces(const std::vector<KeyspaceInfo>& keyspaces);
 HttpResponse ResponseToGet(const KeyCall& call, GetResult found);

@@ -88,7 +88,7 @@ void NodeChannel::Ask(WireRequest request, milliseconds timeout, const std::stop
   {
     const absl::MutexLock lock(&mutex_);
     stub = &Stub();
-    std::erase_if(asks_, [](const auto& old) { return old.expired(); });
+    if (asks_.size() == asks_.capacity()) std::erase_if(asks_, [](const auto& old) { return old.expired(); });
     asks_.push_back(std::shared_ptr<grpc::ClientContext>(ask, &ask->context));
     if (closed_) ask->context.TryCancel();
   }

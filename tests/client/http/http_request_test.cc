@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "client/http/batch_parser.h"
+#include "client/http/json_line.h"
 #include "client/http/request.h"
 
 namespace gyre::http {
@@ -102,6 +103,15 @@ TEST(HttpBatch, OneWrongOperationRefusesAll) {
   };
   for (const auto& [body, advice] : cases)
     EXPECT_THAT(std::string(ParseBatch({}, body).status().message()), testing::HasSubstr(advice)) << body;
+}
+
+TEST(HttpJson, IsWhatTheLibraryWouldWrite) {
+  const nlohmann::ordered_json json = {
+      {"rows", {{{"value", std::string(5000, '"') + "\n\x01\u00e9"}, {"none", nullptr}}, 7}},
+      {"empty", nlohmann::ordered_json::array()},
+      {"message", "\xff"}};
+  EXPECT_EQ(JsonLine(json),
+            json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n");
 }
 
 TEST(HttpGuard, RefusesWhatAWebPageCanSend) {
