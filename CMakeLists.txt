@@ -1,5 +1,5 @@
 # The build, which is also the diagram: one target per folder, and NEEDS is the folder's whole list of friends.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(gyre VERSION 0.8.0 LANGUAGES CXX)
 
 include(CMakeDependentOption)

@@ -8,8 +8,8 @@ dependencies:
   # Build tools
   - binutils
   - ccache
-  - cmake>=3.25
-  - gxx
+  - cmake>=4.4
+  - gxx>=16
   - ninja
   - pkg-config
   # The SDK

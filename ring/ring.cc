@@ -116,11 +116,10 @@ class Walk {
         if (round < nearest.size()) picks[count++] = nearest[round];
       }
       assert(count > 0);
-      std::sort(picks.begin(), picks.begin() + count,
-                [this](MemberIndex a, MemberIndex b) { return met_[a] > met_[b]; });
-      count = std::min(count, row.size() - filled);
-      std::copy_n(picks.begin(), count, row.begin() + filled);
-      filled += count;
+      const auto written =
+          std::ranges::partial_sort_copy(std::span(picks).first(count), row.subspan(filled),
+                                         [this](MemberIndex a, MemberIndex b) { return met_[a] > met_[b]; });
+      filled = written.out - row.begin();
     }
   }
 

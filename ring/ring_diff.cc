@@ -19,7 +19,7 @@ std::vector<Token> EndsOf(const Ring& ring) {
 std::vector<NodeId> Without(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others) {
   std::vector<NodeId> rest;
   std::ranges::copy_if(nodes, std::back_inserter(rest),
-                       [&](NodeId node) { return std::ranges::find(others, node) == others.end(); });
+                       [&](NodeId node) { return !std::ranges::contains(others, node); });
   return rest;
 }
 

@@ -37,7 +37,7 @@ void NameWhoRefuses(const ClusterState::Known& known, Outbox::Reply& reply) {
   int left = 3;  // All nodes of a large cluster may be full, and gRPC limits the size of an error.
   for (const auto& [node, info] : known) {
     const std::string who = "node " + ToString(node) + " refuses writes";
-    if (info.facts.refuses_writes.empty() || text.find(who) != std::string::npos) continue;
+    if (info.facts.refuses_writes.empty() || text.contains(who)) continue;
     text += "; " + who + ": " + info.facts.refuses_writes;
     if (--left == 0) break;
   }

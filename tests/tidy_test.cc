@@ -276,7 +276,7 @@ const Ban kBans[] = {
     {"client/dynamodb/format/", kImpure, "arguments"},
     {"client/dynamodb/rows/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
     {"client/dynamodb/protocol/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
-    // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
+    // The simulator steps the node's operations, and needs to see their state.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
     {"server/", kVersionTest, "a row of ring/features.h"},
     {"client/", kVersionTest, "a row of ring/features.h"},
@@ -430,19 +430,6 @@ std::vector<std::string> CheckBans(const Source& source) {
   return wrong;
 }
 
-// See client/dynamodb/table/task.h. A lambda has braces, too.
-std::vector<std::string> CheckAwaits(const Source& source) {
-  std::vector<std::string> wrong;
-  const std::string_view text = source.text;
-  if (source.path == "tests/tidy_test.cc") return wrong;
-  for (size_t at = text.find("co_await "); at != text.npos; at = text.find("co_await ", at + 1)) {
-    if (text.find_first_of("{}", at) > text.find(';', at)) continue;
-    const auto line = static_cast<size_t>(std::ranges::count(text.substr(0, at), '\n'));
-    wrong.push_back(At(source, line) + "g++ 12 destroys these braces' value twice; give it a name first");
-  }
-  return wrong;
-}
-
 std::vector<std::string> CheckLocks(const Source& source) {
   const bool may = StartsWithAny(source.path, {"tests/", "client/examples/"}) ||
                    StartsWithAny(source.path, kWithPlainMutex);
@@ -501,7 +488,6 @@ class TidyTest : public testing::Test {
 
 TEST_F(TidyTest, FoldersIncludeOnlyWhatTheyMay) { HoldsForAll(CheckIncludes); }
 TEST_F(TidyTest, NothingBannedIsSaid) { HoldsForAll(CheckBans); }
-TEST_F(TidyTest, NoBracesAreAwaited) { HoldsForAll(CheckAwaits); }
 TEST_F(TidyTest, NewLocksCanBeChecked) { HoldsForAll(CheckLocks); }
 TEST_F(TidyTest, EveryFileSaysItsJobFirst) { HoldsForAll(CheckFirstLine); }
 TEST_F(TidyTest, NoFileAteTheProject) {

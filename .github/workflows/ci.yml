@@ -23,4 +23,5 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: deploy/install-toolchain
       - run: .ci/run

@@ -14,6 +14,11 @@ jobs:
     container: debian:${{ matrix.debian }}
     steps:
       - uses: actions/checkout@v5
+      - run: printf '%s\n' bzip2 ca-certificates | deploy/install-packages /dev/stdin
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: deploy/install-toolchain
       - run: deploy/make-packages "${GITHUB_REF_NAME#v}"
       - uses: actions/upload-artifact@v4
         with:

@@ -86,9 +86,7 @@ class NotingVerifier final : public grpc::experimental::ExternalCertificateVerif
   grpc::experimental::HostNameCertificateVerifier host_name_;
 };
 
-bool Says(const std::string& message, std::string_view words) {
-  return message.find(words) != std::string::npos;
-}
+bool Says(const std::string& message, std::string_view words) { return message.contains(words); }
 
 // A forwarder whose node is down closes the socket, too, and gRPC has the same words for both. But it shows
 // no certificate first. A node that dies or starts at that moment does, so once the credentials have worked,

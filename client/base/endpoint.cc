@@ -21,7 +21,7 @@ std::string HowToWrite(std::string_view text) {
   const std::string with_port = std::string(address) + ":7400";
   if (ParseHostPort(address).ok()) return "write " + std::string(address);
   if (ParseHostPort(with_port).ok()) return "write " + with_port + ", or the port it has";
-  if (std::ranges::count(address, ':') > 1 && address.find('[') == address.npos)
+  if (std::ranges::count(address, ':') > 1 && !address.contains('['))
     return "an IPv6 address must be in brackets, as in [::1]:7400";
   if (const size_t colon = address.rfind(':');
       colon != address.npos && ParseHostPort(std::string(address.substr(0, colon)) + ":7400").ok())

@@ -29,7 +29,7 @@ SessionContexts::Seen& SessionContexts::Entry(Name name) {
 }
 
 void SessionContexts::Add(Seen& seen, const std::string& context) {
-  if (std::ranges::find(seen.contexts, context) != seen.contexts.end()) return;
+  if (std::ranges::contains(seen.contexts, context)) return;
   if (seen.contexts.size() == kContextsMax) seen.contexts.erase(seen.contexts.begin());
   seen.contexts.push_back(context);
 }
@@ -43,8 +43,7 @@ void SessionContexts::Read(const std::string& keyspace, const std::string& key,
                            const std::vector<std::string>& asked, const std::string& context) {
   const std::lock_guard lock(mutex_);
   Seen& seen = Entry({keyspace, key});
-  std::erase_if(seen.contexts,
-                [&](const std::string& one) { return std::ranges::find(asked, one) != asked.end(); });
+  std::erase_if(seen.contexts, [&](const std::string& one) { return std::ranges::contains(asked, one); });
   Add(seen, context);
 }
 

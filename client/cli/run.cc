@@ -55,7 +55,7 @@ void EndIfNobodyReads() {
 // template. The words are reversed, as the parser wants them.
 void PrepareWords(std::vector<std::string>& words) {
   const auto is_template = [](const std::string& text) {
-    return text.find('{') != text.npos && access(text.c_str(), F_OK) != 0;
+    return text.contains('{') && access(text.c_str(), F_OK) != 0;
   };
   constexpr std::string_view kKey = "--key";
   const auto end = std::ranges::find(words, "--");
@@ -172,7 +172,7 @@ class Program {
   bool AsksForHelp(const std::vector<std::string>& words) const {
     if (std::ranges::count(words, "--help") > 0) return true;
     const std::string path = " " + PathOf(Deepest()) + " ";
-    const auto is_command = [&](const std::string& word) { return path.find(" " + word + " ") != path.npos; };
+    const auto is_command = [&](const std::string& word) { return path.contains(" " + word + " "); };
     const auto flag = std::ranges::find(words, "-h");
     return flag != words.end() && std::all_of(flag + 1, words.end(), is_command);
   }
@@ -185,7 +185,7 @@ class Program {
 
   void TakeGlobals() {
     const std::string& command = app_.get_subcommands().front()->get_name();
-    globals_.Take(session_, std::ranges::find(kWithoutCluster, command) == std::end(kWithoutCluster));
+    globals_.Take(session_, !std::ranges::contains(kWithoutCluster, command));
   }
 
   // Reads, writes, backups and restores find their region from any endpoint. The rest ask the endpoints.
@@ -224,7 +224,7 @@ class Program {
       if (error.get_name() == "ArgumentMismatch") {
         const std::string option = what.substr(0, what.find(':'));
         if (what.ends_with(" missing")) return option + " needs a value";
-        if (what.find("At Most 1 ") != what.npos) return option + " may be given only once";
+        if (what.contains("At Most 1 ")) return option + " may be given only once";
       }
       const bool a_field = what.starts_with("--ca") && HasOwnOption(command, "--key-field");
       return what + (a_field ? " (to name the key field, use --key-field)" : "");

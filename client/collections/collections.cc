@@ -13,7 +13,7 @@ namespace {
 constexpr int kDeletesPerRemoveMax = 3;
 
 absl::StatusOr<std::string> KeyOfField(std::string_view name, std::string_view field) {
-  if (name.find('/') == std::string_view::npos) return std::string(name).append("/").append(field);
+  if (!name.contains('/')) return std::string(name).append("/").append(field);
   return absl::InvalidArgumentError("the name \"" + absl::CHexEscape(std::string(name)) +
                                     "\" contains '/', which ends the name of a set or map; use another "
                                     "character, such as ':'");

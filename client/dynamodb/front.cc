@@ -170,7 +170,7 @@ bool Front::Tend() {
   if (failure) report.problems.push_back("the catalog of tables cannot be read: " + failure->message());
   job_failures_ += report.problems.size();
   for (const std::string& problem : report.problems) {
-    if (std::ranges::find(problems_, problem) == problems_.end())
+    if (!std::ranges::contains(problems_, problem))
       spdlog::warn("{} (this is tried again each second)", problem);
   }
   problems_ = report.problems;

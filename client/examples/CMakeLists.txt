@@ -1,5 +1,5 @@
 # The examples, against an installed SDK. Each takes a node's HOST:PORT, or goes to that of `deploy/local up`.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(gyre_examples LANGUAGES CXX)
 find_package(gyre 0.8 REQUIRED)
 foreach(example first_steps fresh_settings hello leader_election pipeline prometheus rate_limiter session_store shopping_cart)

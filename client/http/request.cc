@@ -271,11 +271,11 @@ absl::StatusOr<KeyCall> ParseCall(const HttpRequest& request) {
   std::string_view path = whole_path.starts_with("/v1/") ? whole_path.substr(4) : "";
   // With an empty variable, KEYSPACE/$key must not become a listing, nor /v1/kv/$keyspace the list of
   // keyspaces.
-  const bool names_keyspace = path.find('/') != std::string_view::npos;
+  const bool names_keyspace = path.contains('/');
   const std::string_view route = TakeUntil('/', path);
   if (route != "kv" && route != "touch" && route != "batch" && route != "watch")
     return Invalid("there is nothing at ", Quoted(whole_path), "; keys are at /v1/kv/KEYSPACE/KEY");
-  const bool has_slash = path.find('/') != std::string_view::npos;
+  const bool has_slash = path.contains('/');
   absl::StatusOr<std::string> keyspace = Unescaped(TakeUntil('/', path), /*in_query=*/false);
   absl::StatusOr<std::string> key = Unescaped(path, /*in_query=*/false);
   const absl::StatusOr<Parameters> parameters = ParametersOf(query);

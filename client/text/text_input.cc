@@ -53,7 +53,7 @@ absl::Status TextInput::Wrong(const std::string& what) const {
 
 // Looks at the first bytes: whether this is text, and in which encoding.
 absl::Status TextInput::Begin(const std::string& encoding) {
-  while (text_.size() < kSignatureBytesMax && text_.find('\n') == std::string::npos && !ended_) {
+  while (text_.size() < kSignatureBytesMax && !text_.contains('\n') && !ended_) {
     if (absl::Status status = Fill(); !status.ok()) return status;
   }
   if (const std::string name(encoding.empty() ? MarkedEncoding(text_) : encoding); !name.empty()) {
@@ -62,7 +62,7 @@ absl::Status TextInput::Begin(const std::string& encoding) {
       return absl::InvalidArgumentError("there is no encoding \"" + name +
                                         "\"; iconv --list shows which there are");
     if (absl::Status status = Decode(std::exchange(text_, {})); !status.ok()) return status;
-  } else if (text_.find('\0') != std::string::npos) {
+  } else if (text_.contains('\0')) {
     return Wrong(
         "is not text, because it has zero bytes. Unpack an archive, and save a spreadsheet as CSV. If it is "
         "UTF-16 without a byte order mark, convert it with iconv -f UTF-16LE, or import it with --encoding "
@@ -70,8 +70,7 @@ absl::Status TextInput::Begin(const std::string& encoding) {
   }
   if (text_.starts_with(kByteOrderMark)) at_ = kByteOrderMark.size();
   // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
-  old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) &&
-              text_.find("\r\n") == std::string::npos;
+  old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) && !text_.contains("\r\n");
   return absl::OkStatus();
 }
 

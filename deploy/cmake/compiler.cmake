@@ -2,7 +2,11 @@
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Gyre needs GCC 16, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. Set CXX to a newer compiler, "
+                      "and configure in an empty directory. deploy/install-toolchain installs one.")
+endif()
+set(CMAKE_CXX_STANDARD 23)  # the SDK's headers also compile as C++20: see sdk.cmake
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning would switch unity builds off
@@ -16,7 +20,7 @@ string(REPLACE "-O3" "-O2" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 # Nobody replaces our functions at run time, so the compiler may inline them although they are fit for the SDK's shared library.
 add_compile_options(-fno-semantic-interposition -fno-plt)
 add_compile_options(-pipe)
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   add_compile_options(-fclang-abi-compat=17)  # the libraries, of g++, have the names of templates that clang gave until 17
 endif()
 # g++ collects its garbage from 128 MiB on. Beginning at 1 GiB makes it faster, and the largest pieces need that much anyway.
@@ -32,9 +36,11 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 add_compile_options(-Wall -Wextra
                     # Designated initialisers leave out what has a default, on purpose.
                     -Wno-missing-field-initializers
-                    # g++ 12 misreads moves of std::variant at -O2 as uses of uninitialised memory, and a literal that is put
-                    # before a string as overlapping or overflowing copies. In a unity build it takes every source for a header.
-                    "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-restrict;-Wno-stringop-overflow;-Wno-subobject-linkage>"
+                    # g++ misreads moves of std::variant at -O2 as uses of uninitialised memory. In a unity build it takes
+                    # every source for a header.
+                    "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-stringop-overflow;-Wno-subobject-linkage>"
+                    # Debian's Abseil includes <ciso646>, which answers with a #warning.
+                    -Wno-cpp
                     # Newer libraries deprecate calls whose replacements Debian 12 does not have.
                     -Wno-deprecated-declarations
                     # Locks that an annotation asks for and the code does not take; g++ does not know of them.

@@ -48,7 +48,7 @@ function(gyre_choose_rpc_pch target)
   target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # a compiler that refuses it only takes longer
 endfunction()
 
-# Sets `pch` to the header's target. There is one for each level of optimisation, because g++ 12 accepts a header of
+# Sets `pch` to the header's target. There is one for each level of optimisation, because g++ accepts a header of
 # another level, and then silently compiles at that level.
 function(gyre_define_rpc_pch level)
   if(NOT CMAKE_BUILD_TYPE STREQUAL Release OR level STREQUAL -O2)

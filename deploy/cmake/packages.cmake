@@ -19,8 +19,22 @@ add_custom_target(gyre_pages ALL DEPENDS ${all_made})
 add_custom_target(gyre_installable)  # all but tests and benchmarks
 add_dependencies(gyre_installable gyred gyre gyre_sdk gyre_pages)
 
-install(TARGETS gyred COMPONENT server)
-install(TARGETS gyre COMPONENT cli)
+# Debian's libstdc++ is older than the compiler's, so a package or an image brings its own. A static one would not do:
+# gRPC would load a second copy. Only an installation that names its component gets the file.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE gyre_libstdcxx
+                OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+add_custom_command(OUTPUT ${made}/libstdc++.so.6 DEPENDS ${gyre_libstdcxx} VERBATIM
+                   COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${made}/libstdc++.so.6 ${gyre_libstdcxx})
+add_custom_target(gyre_runtime ALL DEPENDS ${made}/libstdc++.so.6)
+add_dependencies(gyre_installable gyre_runtime)
+
+function(gyre_install_program program component)
+  set_target_properties(${program} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/gyre/${component})
+  install(TARGETS ${program} COMPONENT ${component})
+  install(FILES ${made}/libstdc++.so.6 DESTINATION lib/gyre/${component} COMPONENT ${component} EXCLUDE_FROM_ALL)
+endfunction()
+gyre_install_program(gyred server)
+gyre_install_program(gyre cli)
 install(FILES ${made}/gyre.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT cli)
 install(FILES ${made}/gyred.8.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT server)
 install(FILES ${made}/completion.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME gyre COMPONENT cli)
@@ -108,7 +122,7 @@ macro(gyre_gateway_package kind description)
                      COMMAND gzip -9nf ${page} DEPENDS gyre-${kind} ${gyre_files}/man/gyre-${kind}-page VERBATIM)
   add_custom_target(gyre_${kind}_page ALL DEPENDS ${page}.gz)
   add_dependencies(gyre_installable gyre_${kind}_page)
-  install(TARGETS gyre-${kind} COMPONENT ${kind})
+  gyre_install_program(gyre-${kind} ${kind})
   install(FILES ${page}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT ${kind})
   gyre_unit(gyre-${kind}.service gyre-${kind} ${kind})
   install(FILES ${gyre_files}/systemd/gyre-${kind}.conf DESTINATION lib/sysusers.d COMPONENT ${kind})

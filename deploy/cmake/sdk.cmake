@@ -15,7 +15,7 @@ target_link_options(gyre_sdk PRIVATE LINKER:--exclude-libs,libgyre_kv.a:libgyre_
                                      LINKER:-z,defs LINKER:--as-needed)
 target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_compile_features(gyre_sdk INTERFACE cxx_std_20)
+target_compile_features(gyre_sdk INTERFACE cxx_std_20)  # a program chooses its own standard, so the headers need no more
 # The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
 set(GYRE_SOVERSION 0.8)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}

@@ -32,7 +32,7 @@ std::map<std::string, double> TakeCallsByKeyspace(v1::NodeStatsReply& reply) {
   std::map<std::string, double> calls;
   google::protobuf::Map<std::string, double> plain;
   for (const auto& [name, value] : reply.counters()) {
-    if (!name.ends_with('}') || name.find("{peer_region=") != std::string::npos) plain[name] = value;
+    if (!name.ends_with('}') || name.contains("{peer_region=")) plain[name] = value;
     if (value > 0 && name.starts_with(kCalls)) {
       calls[name.substr(kCalls.size(), name.find('"', kCalls.size()) - kCalls.size())] += value;
     }

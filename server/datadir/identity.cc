@@ -129,7 +129,7 @@ Identity::~Identity() {
 absl::Status Identity::SetCluster(uint64_t cluster, std::span<const uint64_t> former_ids) {
   assert(cluster != 0);
   if (cluster_ == cluster) return absl::OkStatus();
-  if (cluster_ != 0 && std::ranges::find(former_ids, cluster_) == former_ids.end()) {
+  if (cluster_ != 0 && !std::ranges::contains(former_ids, cluster_)) {
     return absl::FailedPreconditionError("this node belongs to cluster " + ToString(NodeId{cluster_}) +
                                          " and not to " + ToString(NodeId{cluster}) +
                                          "; to move it, wipe its data directory with its identity");
@@ -173,7 +173,7 @@ absl::Status Identity::Read() {
                    std::string(error.description()));
   }
   if (!node_) return garbled("it does not name its node");
-  const auto has = [&](const std::string& text) { return content.find(text) != std::string::npos; };
+  const auto has = [&](const std::string& text) { return content.contains(text); };
   if (has(kChecksumLabel) && !has(ChecksumText(*this))) return garbled("it fails its checksum");
   return absl::OkStatus();
 }

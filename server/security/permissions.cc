@@ -32,7 +32,7 @@ std::vector<std::string> WordsOf(std::string_view text) {
 }
 
 // As server/core has them, which this folder does not know.
-bool IsKeyspaceName(std::string_view text) { return IsPrincipalName(text) && text.find('@') == text.npos; }
+bool IsKeyspaceName(std::string_view text) { return IsPrincipalName(text) && !text.contains('@'); }
 
 std::string_view WithoutStar(std::string_view text) {
   return text.substr(0, text.size() - (text.ends_with(kAll) ? 1 : 0));

@@ -67,7 +67,7 @@ std::optional<std::string> TextOf(SettingKind kind, const toml::node& node) {
       if (texts.empty()) continue;
       if (texts.size() == 1) one = texts[0];
     }
-    if (one.empty() || one.find(',') != std::string::npos) return std::nullopt;  // it would be none, or two
+    if (one.empty() || one.contains(',')) return std::nullopt;  // it would be none, or two
     list += (list.empty() ? "" : ",") + one;
   }
   return list;

@@ -2,6 +2,7 @@
 #include "storage/counts/row_census.h"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <cmath>
 
@@ -16,7 +17,7 @@ uint32_t Reversed(uint32_t number) {
   number = (number & 0x55555555) << 1 | (number >> 1 & 0x55555555);
   number = (number & 0x33333333) << 2 | (number >> 2 & 0x33333333);
   number = (number & 0x0f0f0f0f) << 4 | (number >> 4 & 0x0f0f0f0f);
-  return __builtin_bswap32(number) >> (32 - kLeafBits);
+  return std::byteswap(number) >> (32 - kLeafBits);
 }
 
 uint64_t NotNegative(int64_t number) { return static_cast<uint64_t>(std::max<int64_t>(number, 0)); }

@@ -28,8 +28,7 @@ constexpr Table kAllTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table
 
 std::optional<int> LevelOf(const rocksdb::ColumnFamilyMetaData& files, const std::string& name) {
   for (const rocksdb::LevelMetaData& level : files.levels) {
-    if (std::ranges::find(level.files, name, &rocksdb::SstFileMetaData::name) != level.files.end())
-      return level.level;
+    if (std::ranges::contains(level.files, name, &rocksdb::SstFileMetaData::name)) return level.level;
   }
   return std::nullopt;
 }

@@ -44,7 +44,7 @@ def build_clock(directory):
     library = os.path.join(directory, "clock_offset.so")
     if not shutil.which("g++"):
         return None, "there is no g++ to build what clocks are moved by"
-    made = subprocess.run(["g++", "-std=c++20", "-O2", "-shared", "-fPIC", "-o", library,
+    made = subprocess.run(["g++", "-std=c++23", "-O2", "-shared", "-fPIC", "-o", library,
                            os.path.join(HERE, "clock_offset.cc")], capture_output=True, text=True, check=False)
     if made.returncode != 0:
         return None, "clock_offset.cc does not build: " + made.stderr.strip()[:200]

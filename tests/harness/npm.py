@@ -12,7 +12,7 @@ INSTALL_SECONDS = 120
 def install(source, installed):
     """What the lock file in `source` pins, in a folder of the build; once."""
     if shutil.which("node") is None or shutil.which("npm") is None:
-        raise unittest.SkipTest("there is no Node here: apt-get install nodejs npm")
+        raise unittest.SkipTest("there is no Node.js here: deploy/install-toolchain installs it")
     os.makedirs(installed, exist_ok=True)
     with open(os.path.join(installed, "installing"), "w", encoding="utf-8") as turn:
         fcntl.flock(turn, fcntl.LOCK_EX)  # two tests may want the same packages; INSTALL_SECONDS bounds the wait
@@ -29,7 +29,7 @@ def _install_once(source, installed):
                 return
     for name in ("package.json", "package-lock.json"):
         shutil.copy(os.path.join(source, name), installed)
-    command = ["npm", "ci", "--prefix", installed, "--ignore-scripts", "--no-audit", "--no-fund"]
+    command = ["npm", "ci", "--engine-strict", "--prefix", installed, "--ignore-scripts", "--no-audit", "--no-fund"]
     try:
         result = subprocess.run(command, capture_output=True, timeout=INSTALL_SECONDS, check=False)
         said = result.stderr.decode(errors="replace")

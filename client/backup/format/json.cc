@@ -73,7 +73,7 @@ class Builder {
       if (const size_t found = what.find(before); found != what.npos)
         what.remove_prefix(found + before.size());
     }
-    if (what.find("an empty input") != what.npos) what = "unexpected end of input";  // as before its 3.11.3
+    if (what.contains("an empty input")) what = "unexpected end of input";  // as before its 3.11.3
     return Fail("this is not JSON: " + std::string(what.substr(0, what.find("; ")).substr(0, kShownMax)));
   }
 

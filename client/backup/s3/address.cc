@@ -16,9 +16,7 @@ constexpr size_t kBucketBytesMax = 255;
 constexpr size_t kRegionBytesMax = 63;
 constexpr size_t kPrefixBytesMax = 800;  // a key has at most 1,024, and our names need the rest
 
-bool IsAlnumOr(char c, std::string_view others) {
-  return absl::ascii_isalnum(c) || others.find(c) != others.npos;
-}
+bool IsAlnumOr(char c, std::string_view others) { return absl::ascii_isalnum(c) || others.contains(c); }
 
 bool IsWord(std::string_view text, std::string_view punctuation, size_t bytes_max) {
   return !text.empty() && text.size() <= bytes_max && absl::ascii_isalnum(text.front()) &&

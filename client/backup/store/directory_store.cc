@@ -170,7 +170,7 @@ absl::Status DirectoryStore::Remove(const std::string& name) {
   if (!folder.ok()) return absl::IsNotFound(folder.status()) ? absl::OkStatus() : folder.status();
   if ((unlinkat(folder->get(), FileOf(name).c_str(), 0) != 0 || fsync(folder->get()) != 0) && errno != ENOENT)
     return Failed("remove", PathOf(name));
-  for (std::string above = name; above.find('/') != above.npos;) {
+  for (std::string above = name; above.contains('/');) {
     above.resize(above.rfind('/'));
     if (unlinkat(root_.get(), above.c_str(), AT_REMOVEDIR) != 0) break;  // it is not empty
   }

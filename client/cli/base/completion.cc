@@ -88,7 +88,7 @@ const CLI::Option* Find(const CLI::App* app, const std::string& name) {
   for (; app != nullptr; app = app->get_parent()) {
     for (const CLI::Option* option : OwnOptions(*app)) {
       const std::vector<std::string> names = NamesOf(*option);
-      if (std::ranges::find(names, name) != names.end()) return option;
+      if (std::ranges::contains(names, name)) return option;
     }
   }
   return nullptr;
@@ -236,9 +236,9 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
 
 std::string ValueIn(const std::vector<std::string>& words, const std::vector<std::string>& names) {
   for (size_t i = 0; i + 1 < words.size(); ++i) {
-    if (std::ranges::find(names, words[i]) != names.end()) return words[i + 1];
+    if (std::ranges::contains(names, words[i])) return words[i + 1];
     const size_t equals = words[i].find('=');
-    if (equals != std::string::npos && std::ranges::find(names, words[i].substr(0, equals)) != names.end())
+    if (equals != std::string::npos && std::ranges::contains(names, words[i].substr(0, equals)))
       return words[i].substr(equals + 1);
   }
   return "";

@@ -150,7 +150,7 @@ std::string NodeLabels::Label(const std::string& id) const {
 std::string NodeLabels::InText(const std::string& text) const {
   std::string spaced = " " + text;
   for (const auto& [id, name] : names_) {
-    if (name.starts_with("node") && text.find(id) != text.npos && !FitsAnother(name, id))
+    if (name.starts_with("node") && text.contains(id) && !FitsAnother(name, id))
       absl::StrReplaceAll({{" node " + id, " " + id}, {" Node " + id, " " + id}}, &spaced);
   }
   return InCommand(spaced.substr(1));

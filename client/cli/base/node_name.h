@@ -72,6 +72,6 @@ inline bool IsRemainingMember(const NodeStatus& node) { return node.member && !n
 bool IsGivenUp(const ClusterInfo& info, const std::string& id);
 
 // Whether a name is an address.
-inline bool IsAddress(const std::string& name) { return name.find(':') != name.npos; }
+inline bool IsAddress(const std::string& name) { return name.contains(':'); }
 
 }  // namespace gyre::cli

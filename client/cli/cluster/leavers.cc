@@ -73,7 +73,7 @@ absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
     std::vector<Leaver> leavers;
     const Leaver* awaited = nullptr;
     for (const Leaver& leaver : info->leavers) {
-      if (std::ranges::find(nodes, leaver.node.id) == nodes.end()) continue;
+      if (!std::ranges::contains(nodes, leaver.node.id)) continue;
       leavers.push_back(leaver);
       if (leaver.node.state == "up") seen_up_at[leaver.node.id] = answered_at;
       if (leaver.handed_over || leaver.node.given_up) continue;

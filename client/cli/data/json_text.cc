@@ -106,7 +106,7 @@ std::vector<std::string_view> ElementsOf(std::string_view array) { return Split(
 std::optional<std::string> StringOf(std::string_view value) {
   const std::string_view text = Trim(value);
   if (text.empty() || text.front() != '"') return std::nullopt;
-  if (text.find('\\') == std::string_view::npos) return std::string(text.substr(1, text.size() - 2));
+  if (!text.contains('\\')) return std::string(text.substr(1, text.size() - 2));
   return nlohmann::json::parse(text).get<std::string>();
 }
 
@@ -134,7 +134,7 @@ std::string Compact(std::string_view value) {
   for (const char c : value) {
     const bool quoted = place.in_string();
     place.Take(c);
-    if (quoted || kBlanks.find(c) == std::string_view::npos) text += c;
+    if (quoted || !kBlanks.contains(c)) text += c;
   }
   return text;
 }

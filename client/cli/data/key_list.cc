@@ -56,11 +56,11 @@ KeyList::Form KeyList::FormOf(const std::string& line) {
   const bool whole = CheckJson(line).ok();
   if (line[first] == '{') {
     if (whole) return Form::kJson;
-    return opens && line.find('}') == std::string::npos ? Form::kOpenObject : Form::kText;
+    return opens && !line.contains('}') ? Form::kOpenObject : Form::kText;
   }
   if (!opens && line[next] == '{') return Form::kArray;
   if (whole || (opens && line.ends_with(']'))) return Form::kArrayOrKey;
-  return line.ends_with(',') || (opens && line.find(']') == std::string::npos) ? Form::kArray : Form::kText;
+  return line.ends_with(',') || (opens && !line.contains(']')) ? Form::kArray : Form::kText;
 }
 
 absl::StatusOr<std::string> KeyList::NextLine() {
@@ -84,7 +84,7 @@ absl::Status KeyList::ChooseForm(const std::string& first) {
     begins_with_array_ = !ahead_.empty();
     form_ = begins_with_array_ ? Form::kText : Form::kArray;
   }
-  if (refuses_values_ && form_ == Form::kText && first.find('\t') != std::string::npos) {
+  if (refuses_values_ && form_ == Form::kText && first.contains('\t')) {
     return absl::InvalidArgumentError(
         "the first line has a tab, as between a key and its value; nothing was deleted. List the keys "
         "with scan --keys-only, or with -o json");

@@ -23,10 +23,10 @@ bool LooksEscaped(std::string_view text, const Record& record, char separator) {
   if (separator != '\t') {
     // JSON has escaped quotes too, but only between plain ones.
     const auto escapes_all_quotes = [](const std::string& cell) {
-      return cell.find('"') != cell.npos && absl::StrReplaceAll(cell, {{"\\\"", ""}}).find('"') == cell.npos;
+      return cell.contains('"') && absl::StrReplaceAll(cell, {{"\\\"", ""}}).find('"') == cell.npos;
     };
     return record.has_bad_quote()
-               ? text.find("\\\"") != text.npos
+               ? text.contains("\\\"")
                : record.has_bare_quote && std::ranges::any_of(record.cells, escapes_all_quotes);
   }
   for (; at != text.npos; at = text.find('\\', at + 2)) {
@@ -121,7 +121,7 @@ void CellParser::ReadPlain(std::string_view& text) {
     return c == style_.separator || c == '\n' || c == '\r' || c == '\\';
   };
   const std::string_view part(text.begin(), std::ranges::find_if(text, ends_part));
-  if (part.find('"') != part.npos) record_.has_bare_quote = true;
+  if (part.contains('"')) record_.has_bare_quote = true;
   Append(part);
   text.remove_prefix(part.size());
   if (text.empty()) return;

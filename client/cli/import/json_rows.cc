@@ -30,9 +30,9 @@ std::string_view TrimEnd(std::string_view text) { return text.substr(0, text.fin
 absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember>& members,
                                                     const std::string& name) {
   absl::StatusOr<std::optional<std::string>> text = TakeBytes(members, name);
-  if (text.ok() || std::ranges::find(members, name, &JsonMember::name) == members.end()) return text;
+  if (text.ok() || !std::ranges::contains(members, name, &JsonMember::name)) return text;
   // --key-field alone would store the other fields as an object.
-  const bool has_value = std::ranges::find(members, "value", &JsonMember::name) != members.end();
+  const bool has_value = std::ranges::contains(members, "value", &JsonMember::name);
   return Wrong(absl::StrCat(std::string(text.status().message()), ": ",
                             name == "key" ? "--key-field key " : "", has_value ? "--value-field value " : "",
                             "takes it as it is"));
@@ -96,16 +96,15 @@ void ReadAgain(const std::vector<JsonMember>& members, const RowForm& given, Row
     return is_set(name);
   };
   const std::string separator = take("separator");
-  RowForm form = {.key = take("key_field"),
-                  .value = take("value_field"),
-                  .base64 = SplitList(take("base64")),
-                  .key_template = take("key_template"),
-                  .separator = separator.size() == 1 && kSeparators.find(separator) != kSeparators.npos
-                                   ? separator.front()
-                                   : '\0',
-                  .quotes = choice("quotes", given.quotes),
-                  .escapes = choice("escapes", given.escapes),
-                  .no_expiry = given.no_expiry || is_set("no_expiry")};
+  RowForm form = {
+      .key = take("key_field"),
+      .value = take("value_field"),
+      .base64 = SplitList(take("base64")),
+      .key_template = take("key_template"),
+      .separator = separator.size() == 1 && kSeparators.contains(separator) ? separator.front() : '\0',
+      .quotes = choice("quotes", given.quotes),
+      .escapes = choice("escapes", given.escapes),
+      .no_expiry = given.no_expiry || is_set("no_expiry")};
   if (!given.key.empty() || !given.key_template.empty()) {
     form.key = given.key;
     form.key_template = given.key_template;

@@ -30,7 +30,7 @@ absl::StatusOr<std::string> BytesOf(const Field& field, const RowForm& form) {
   if (field.is_json && field.value == "null") return WrongRow("has null as \"" + name + "\"");
   std::string bytes(field.value);
   if (field.is_json) bytes = StringOf(field.value).value_or(Compact(field.value));
-  if (std::ranges::find(form.base64, name) == form.base64.end()) return bytes;
+  if (!std::ranges::contains(form.base64, name)) return bytes;
   std::optional<std::string> decoded = FromBase64(bytes);
   if (!decoded) return WrongRow("has a \"" + name + "\" that is not base64");
   return *std::move(decoded);

@@ -228,8 +228,7 @@ absl::StatusOr<const Reading*> OnlyReading(const TableStart& start, const RowFor
 
 absl::StatusOr<TableHeader> GivenHeader(const TableStart& start, RowForm& form) {
   const std::string_view first_line = start.text().substr(0, start.text().find_first_of("\r\n"));
-  if (first_line.size() == 5 && first_line.starts_with("sep=") &&
-      kSeparators.find(first_line[4]) != kSeparators.npos)
+  if (first_line.size() == 5 && first_line.starts_with("sep=") && kSeparators.contains(first_line[4]))
     return absl::InvalidArgumentError(
         "begins with Excel's sep= line, which is not a row; add --skip-lines 1");
   const absl::StatusOr<const Reading*> reading = OnlyReading(start, form);

@@ -54,7 +54,7 @@ absl::StatusOr<std::string> ShellScript::Next() {
   std::string line = unread_.substr(0, end);
   unread_.erase(0, end == std::string::npos ? end : end + 1);
   if (line_ == 1) {
-    if (line.find('\0') != line.npos || !MarkedEncoding(line).empty())
+    if (line.contains('\0') || !MarkedEncoding(line).empty())
       return absl::InvalidArgumentError("the script is not UTF-8 text; save it as UTF-8");
     if (line.starts_with(kByteOrderMark)) line.erase(0, kByteOrderMark.size());
   }

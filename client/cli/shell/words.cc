@@ -19,7 +19,7 @@ bool CommandWords::Add(std::string_view line) {
     if (c == '\\' && quote_ != '\'') {
       joins_ = i + 1 == line.size();
       if (joins_) return true;
-      const bool escapes = quote_ == '\0' || kEscapedInQuotes.find(line[i + 1]) != std::string_view::npos;
+      const bool escapes = quote_ == '\0' || kEscapedInQuotes.contains(line[i + 1]);
       Append(escapes ? line[++i] : c);
     } else if (quote_ != '\0') {
       if (c == quote_) {
@@ -35,7 +35,7 @@ bool CommandWords::Add(std::string_view line) {
       quote_ = c;
       if (!std::exchange(in_word_, true)) words_.emplace_back();
     } else {
-      const bool is_operator = kOperators.find(c) != std::string_view::npos || (c == '<' && !in_word_);
+      const bool is_operator = kOperators.contains(c) || (c == '<' && !in_word_);
       if (refused_ == '\0' && is_operator) refused_ = c;
       Append(c);
     }

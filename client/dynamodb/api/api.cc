@@ -74,7 +74,7 @@ constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
 
 Error Unsupported(std::string_view operation) {
   for (const auto& [part, why] : kRefused) {
-    if (operation.find(part) != std::string_view::npos)
+    if (operation.contains(part))
       return {Error::Kind::kUnknownOperation,
               Join(Quoted(operation), " is refused: Gyre does not support ", why)};
   }

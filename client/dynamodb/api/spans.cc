@@ -39,7 +39,7 @@ void AddKeyTests(const Condition& condition, std::vector<KeyTest>& tests) {
   if (key.path.size() > 1)
     throw Invalid("a key condition cannot be on the nested attribute ", ToString(key.path));
   test.attribute = AttributeOf(key.path);
-  if (std::ranges::find(tests, test.attribute, &KeyTest::attribute) != tests.end())
+  if (std::ranges::contains(tests, test.attribute, &KeyTest::attribute))
     throw Invalid("a key condition may have only one comparison for ", Quoted(test.attribute));
   tests.push_back(std::move(test));
 }

@@ -183,7 +183,7 @@ std::vector<size_t> OrderOfChanges(uint64_t as_of_ms, const std::vector<ExportSu
   for (auto next = best_after(as_of_ms); next; next = best_after(changes[*next].to_ms))
     order.push_back(*next);
   for (size_t i = 0; i < changes.size(); ++i) {
-    if (std::ranges::find(order, i) == order.end()) order.push_back(i);
+    if (!std::ranges::contains(order, i)) order.push_back(i);
   }
   return order;
 }

@@ -69,7 +69,7 @@ ListedFile ParseListedFile(std::string_view line) {
   Fields listed(parsed, "each line");
   const std::string_view key = listed.NeedText("dataFileS3Key");
   const std::string_view name = key.substr(key.rfind('/') + 1);
-  if (name.empty() || name.size() > 255 || name.starts_with('.') || name.find('\0') != name.npos)
+  if (name.empty() || name.size() > 255 || name.starts_with('.') || name.contains('\0'))
     throw Invalid("dataFileS3Key is ", Quoted(key), ", which names no data file");
   std::string md5 = ParseMd5(listed.NeedText("md5Checksum"));
   const uint64_t items = ItemCountIn(listed);

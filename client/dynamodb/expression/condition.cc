@@ -75,7 +75,7 @@ bool Contains(const Value& whole, const Value& part) {
     return memmem(whole.bytes.data(), whole.bytes.size(), part.bytes.data(), part.bytes.size()) != nullptr;
   if (IsSet(whole.type))
     return MemberTypeOf(whole.type) == part.type && std::ranges::binary_search(whole.names, part.bytes);
-  return whole.type == Type::kList && std::ranges::find(whole.elements, part) != whole.elements.end();
+  return whole.type == Type::kList && std::ranges::contains(whole.elements, part);
 }
 
 bool ComparisonHolds(const Condition& condition, const Item& item) {

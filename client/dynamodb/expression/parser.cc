@@ -85,7 +85,7 @@ class Parser {
     while (!token_.empty()) {
       const Clause* const clause = Named(kClauses, absl::AsciiStrToUpper(Piece(token_)));
       if (clause == nullptr) throw Unexpected("SET, REMOVE, ADD or DELETE");
-      if (std::ranges::find(actions, clause->kind, &Action::kind) != actions.end())
+      if (std::ranges::contains(actions, clause->kind, &Action::kind))
         throw Invalid(clause->name, " may be used only once; separate its actions by commas");
       Take();
       do actions.push_back(ReadAction(clause->kind));

@@ -15,7 +15,7 @@ absl::StatusOr<AccessKeys> ParseAccessKeys(std::string_view text) {
   const absl::StatusOr<std::string> decoded = DecodeText(text);
   if (!decoded.ok()) return absl::InvalidArgumentError("it " + std::string(decoded.status().message()));
   text = *decoded;
-  const bool has_line_feeds = text.find('\n') != std::string_view::npos;
+  const bool has_line_feeds = text.contains('\n');
   const auto is_plain = [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '-' || c == '.';
   };

@@ -110,7 +110,7 @@ class AlternativeFinder {
     } else {
       found.push_back(operands.size() == 2 ? OfTest(operands[0], condition.kind, operands[1]) : unbounded_);
     }
-    if (std::ranges::find(found, unbounded_) != found.end()) return Alternatives(1, unbounded_);
+    if (std::ranges::contains(found, unbounded_)) return Alternatives(1, unbounded_);
     has_too_many_ |= found.size() > kAlternativesMax;
     return found;
   }

@@ -105,7 +105,7 @@ Error Tokens::Unexpected(std::string_view wanted) const {
   const std::string spaced = Join(" ", absl::AsciiStrToUpper(Piece(token())), " ");
   std::string_view advice = "see docs/using/partiql.md";
   for (const auto& [words, instead] : kAdviceOnTokens) {
-    if (words.find(spaced) != words.npos) advice = instead;
+    if (words.contains(spaced)) advice = instead;
   }
   return Refusal(begin_, Join("expected ", wanted, ", but found ", found, "; ", advice));
 }

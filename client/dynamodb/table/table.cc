@@ -36,7 +36,7 @@ Index* Table::IndexNamed(std::string_view index_name) {
 
 bool Table::Projects(const Index& index, std::string_view attribute) const {
   return index.projects == Index::Projects::kAll || keys.Has(attribute) || index.keys.Has(attribute) ||
-         std::ranges::find(index.included, attribute) != index.included.end();
+         std::ranges::contains(index.included, attribute);
 }
 
 Item Table::Projected(const Index& index, Item item) const {

@@ -6,9 +6,6 @@
 //
 // Threads: a task goes on in the thread that delivers its answer, so it must not block. The tasks of one All
 // may run at the same time.
-//
-// g++ 12 destroys a temporary twice if it is a lambda or in braces, and stands in an expression that awaits.
-// Give such a value a name first. tests/tidy_test.cc looks for both.
 #pragma once
 
 #include <atomic>

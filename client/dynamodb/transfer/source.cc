@@ -215,7 +215,7 @@ void Identify(ImportSource& source, const TransferOptions& options) {
   if (source.summary) {
     ReadFileList(source);
   } else {
-    if (source.files.front().stored.location().find("/AWSDynamoDB/") != std::string::npos)
+    if (source.files.front().stored.location().contains("/AWSDynamoDB/"))
       Say(stderr,
           "warning: single files are not compared with a manifest; name the export's folder for that");
     Progress progress("checking", 0, 0);

@@ -183,7 +183,7 @@ class Listener : public HttpListener {
     if (port != 0 && server_.bind_to_port(host, port)) port_ = port;
     if (port_ < 0) return absl::UnavailableError(errno != 0 ? std::strerror(errno) : "no such address here");
     server_.LetMoreWait();
-    const std::string name = host.find(':') == std::string::npos ? host : "[" + host + "]";
+    const std::string name = !host.contains(':') ? host : "[" + host + "]";
     thread_ = std::thread(&BoundedServer::Serve, &server_,
                           AcceptFailures(name + ":" + std::to_string(port_), std::move(warn)));
     return absl::OkStatus();

@@ -18,7 +18,7 @@ absl::StatusOr<HostPort> ParseHostPort(std::string_view address) {
   if (result.port < 1 || result.port > 65535) return wrong;
   if (host.starts_with('[') && host.ends_with(']')) {
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  } else if (host.contains(':')) {
     return wrong;  // an IPv6 host without brackets
   }
   const auto foreign = [](unsigned char c) {

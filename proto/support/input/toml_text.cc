@@ -43,7 +43,7 @@ bool NestsTooDeeply(std::string_view toml) {
   constexpr int kPartsMax = 100;
   constexpr std::string_view kEnds = "\n=,{}";  // of a key
   for (int parts = 0; !toml.empty(); toml.remove_prefix(TokenLength(toml))) {
-    if (kEnds.find(toml.front()) != kEnds.npos) parts = 0;
+    if (kEnds.contains(toml.front())) parts = 0;
     if (toml.front() == '.' && ++parts > kPartsMax) return true;
   }
   return false;
@@ -51,9 +51,9 @@ bool NestsTooDeeply(std::string_view toml) {
 
 std::string WithAdvice(std::string_view message, std::string_view toml, size_t line) {
   std::string text(message);
-  if (text.find("utf-8") != text.npos) return text + "; save the file as UTF-8";
-  const bool is_duplicate = text.find("redefine") != text.npos;
-  if (text.find("value type") != text.npos || (!is_duplicate && HasBareValue(LineOf(toml, line))))
+  if (text.contains("utf-8")) return text + "; save the file as UTF-8";
+  const bool is_duplicate = text.contains("redefine");
+  if (text.contains("value type") || (!is_duplicate && HasBareValue(LineOf(toml, line))))
     return text + "; put a string in straight quotes: \"text\"";
   return text;
 }

@@ -45,7 +45,7 @@ std::optional<int64_t> ParseSize(std::string_view text) {
     text.remove_suffix(suffix.size());
     while (text.ends_with(' ')) text.remove_suffix(1);
   }
-  if (unit > 1 && text.find('.') != std::string_view::npos) {
+  if (unit > 1 && text.contains('.')) {
     double number = 0;
     const auto [end, error] =
         std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);

@@ -19,7 +19,7 @@ absl::StatusOr<std::string> DecodeText(std::string_view bytes) {
   } else if (Decoder decoder(encoding); !decoder.Convert(bytes, text) || !decoder.Finish(text)) {
     return absl::InvalidArgumentError("is not valid " + encoding + "; save it as UTF-8");
   }
-  if (text.find('\0') == text.npos) return text;
+  if (!text.contains('\0')) return text;
   return absl::InvalidArgumentError("is not text, because it has zero bytes; unpack it, or save it as UTF-8");
 }
 

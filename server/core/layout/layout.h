@@ -90,7 +90,7 @@ struct Layout {
   size_t majority() const { return Majority(voters.size()); }
   bool GaveUp(NodeId node) const { return std::ranges::binary_search(given_up, node); }
   // Whether this cluster had that id before a take-over.
-  bool Succeeds(uint64_t id) const { return std::ranges::find(former_ids, id) != former_ids.end(); }
+  bool Succeeds(uint64_t id) const { return std::ranges::contains(former_ids, id); }
 };
 
 // OK, or INVALID_ARGUMENT saying which rule of the fields above is broken: for layouts from disk or from a

@@ -104,8 +104,7 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
     const bool stayers_compare = comparing && ResizeOf(before, after, keyspace.id) != Resize::kNone;
     for (const RingChange& change : DiffRings(before.ReplicationOf(*was), after.ReplicationOf(keyspace))) {
       for (const NodeId node : change.after) {
-        if (stayers_compare || std::ranges::find(change.before, node) == change.before.end())
-          gainers.insert(node);
+        if (stayers_compare || !std::ranges::contains(change.before, node)) gainers.insert(node);
       }
     }
   }

@@ -36,7 +36,7 @@ void SetTokenCount(Member& member, size_t count) {
   for (size_t more = count; tokens.size() < count; ++more) {
     const std::vector<Token> hashed = HashedTokens(member.id, std::min(more, Ring::kTokensPerMemberMax));
     for (const Token token : hashed) {
-      if (tokens.size() < count && std::ranges::find(tokens, token) == tokens.end()) tokens.push_back(token);
+      if (tokens.size() < count && !std::ranges::contains(tokens, token)) tokens.push_back(token);
     }
     if (more >= Ring::kTokensPerMemberMax) break;
   }
@@ -204,7 +204,7 @@ class Changing {
       return absl::InvalidArgumentError("the plan changes nothing: the layout is like that already");
     }
     for (const NodeId node : leaving_) {
-      if (std::ranges::find(next_.removed, node) == next_.removed.end()) next_.removed.push_back(node);
+      if (!std::ranges::contains(next_.removed, node)) next_.removed.push_back(node);
     }
     std::ranges::sort(next_.removed);
     if (next_.removed.size() > Layout::kRemovedMax) {
@@ -221,7 +221,7 @@ class Changing {
 
   // Marks a member as one that leaves.
   absl::Status TakeOut(NodeId node, const std::string& how) {
-    if (std::ranges::find(base_.members, node, &Member::id) == base_.members.end()) {
+    if (!std::ranges::contains(base_.members, node, &Member::id)) {
       return absl::InvalidArgumentError(NodeName(node) + " cannot be " + how +
                                         ", as it is not a member; see gyre cluster status");
     }
@@ -231,7 +231,7 @@ class Changing {
 
   absl::Status CheckNewcomer(const MemberChanges::Newcomer& node) {
     if (!node.node) return absl::InvalidArgumentError("the id 0 names no node");
-    if (std::ranges::find(base_.members, node.node, &Member::id) != base_.members.end()) {
+    if (std::ranges::contains(base_.members, node.node, &Member::id)) {
       return absl::InvalidArgumentError(NodeName(node.node) + " cannot be added, as it is a member already");
     }
     if (std::ranges::binary_search(base_.removed, node.node) || base_.GaveUp(node.node)) {

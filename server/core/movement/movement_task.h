@@ -29,7 +29,7 @@ struct MoveProgress {
 };
 
 inline bool IsAmong(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 struct MoveTask {

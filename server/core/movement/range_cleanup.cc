@@ -110,7 +110,7 @@ void RangeCleanup::OnScanned(const Turn& turn, const peer::FetchPageReply& page)
   const TokenRange piece = PieceOf(range, parts.token);
   const KeySpan span = SpansOf(keyspace->id, piece).front();
   const int self = turn.view()->ring.IndexOf(turn.self);
-  if (self >= 0 && std::ranges::find(range.members, static_cast<MemberIndex>(self)) != range.members.end()) {
+  if (self >= 0 && std::ranges::contains(range.members, static_cast<MemberIndex>(self))) {
     scanned_to_ = span.end;
     return;
   }

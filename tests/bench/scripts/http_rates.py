@@ -65,7 +65,8 @@ def measure_routes(gateway: Gateway, script: pathlib.Path, options: argparse.Nam
             "get": (1, [("GET", f"/v1/kv/ranges/{key}", "") for key in keys]),
             "batch of puts": (100, [("POST", "/v1/batch/ranges", json.dumps([{"op": "put", "key": key, "value": value} for key in page]))
                                     for page in pages]),
-            "batch of gets": (100, [("POST", "/v1/batch/ranges", json.dumps([{"op": "get", "key": key} for key in page])) for page in pages]),
+            "batch of gets": (100, [("POST", "/v1/batch/ranges", json.dumps([{"op": "get", "key": key} for key in page]))
+                                    for page in pages]),
             "range": (10, [("GET", f"/v1/kv/ranges?prefix={page[0][:5]}&reverse=true&limit=10", "") for page in pages]),
             "linearizable put": (1, [("PUT", f"/v1/kv/linearizable/{key}", value) for key in keys]),
             "touch": (1, [("POST", f"/v1/touch/linearizable/{key}?ttl=1h", "") for key in keys])}

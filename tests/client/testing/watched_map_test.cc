@@ -141,7 +141,8 @@ TEST_F(WatchedMaps, WhatAWrongClockMadeItDropComesBack) {
 
 TEST_F(WatchedMaps, OldKeysStayUntilAListingEndsAndAreBounded) {
   gyre::KeyCopy copy(/*bytes_max=*/600);
-  ASSERT_TRUE(copy.Set("a", {{"1"}}) && copy.Set("b", {{"1", "", /*expires_at_ms=*/5}}));
+  ASSERT_TRUE(copy.Set("a", {{"1"}}));
+  ASSERT_TRUE(copy.Set("b", {{"1", "", /*expires_at_ms=*/5}}));
   copy.BeginListing();
   ASSERT_TRUE(copy.Set("b", {{"2"}}));
   copy.DropExpired(5);

@@ -49,7 +49,8 @@ class User:
         self.ended_sessions.append(session)
 
     def keep_visiting(self, stop):
-        with concurrent.futures.ThreadPoolExecutor(1) as pool, contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)) as other:
+        other = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool, contextlib.closing(other):
             while not stop.wait(0.05):
                 self.visit(pool, other)
 
@@ -63,7 +64,8 @@ class Shop(unittest.TestCase):
         self.gateway.batch("prices", [{"op": "put", "key": product, "value": "3"} for product in STOCK])
         self.gateway.batch("exact", [{"op": "put", "key": "stock/" + product, "value": str(count)} for product, count in STOCK.items()])
         port, = free_ports(1)
-        shop = self.enterContext(subprocess.Popen([*DIE_WITH_PARENT, sys.executable, ROOT / "client/examples/shop.py", str(self.gateway.port), str(port)],
+        command = [sys.executable, ROOT / "client/examples/shop.py", str(self.gateway.port), str(port)]
+        shop = self.enterContext(subprocess.Popen([*DIE_WITH_PARENT, *command],
                                                   stdout=subprocess.PIPE))
         self.addCleanup(shop.kill)
         self.assertEqual(shop.stdout.readline(), b"the shop is open\n")

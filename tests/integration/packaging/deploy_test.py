@@ -126,6 +126,13 @@ class DebianPackages(unittest.TestCase):
                       *self.packages.values()], seconds=240)
         self.assertEqual(result.code, 0, result.stdout.decode() + result.stderr)
 
+    def test_each_program_loads_the_runtime_of_its_own_package(self):
+        for part, program in (("server", "gyred"), ("cli", "gyre"), ("dynamodb", "gyre-dynamodb"), ("http", "gyre-http")):
+            root = os.path.join(self.directory, "alone-" + part)
+            output("dpkg", "-x", self.packages["gyre-" + part], root)
+            loaded = re.findall(r"libstdc\+\+\S* => (\S+)", output("ldd", os.path.join(root, "usr/bin", program)))
+            self.assertEqual([os.path.normpath(path) for path in loaded], [f"{root}/usr/lib/gyre/{part}/libstdc++.so.6"])
+
     def test_what_is_unpacked_runs(self):
         root = os.path.join(self.directory, "unpacked")
         for package in self.packages.values():

@@ -26,7 +26,8 @@ class Figures(unittest.TestCase):
         return self.cluster.nodes
 
     def open(self, screen, served_by=None):
-        self.browser.open(f"http://gyre.test:{served_by.http_port}/" if served_by else self.enterContext(console(self.cluster.nodes[0].address)))
+        url = f"http://gyre.test:{served_by.http_port}/" if served_by else self.enterContext(console(self.cluster.nodes[0].address))
+        self.browser.open(url)
         self.browser.sees("nodes are up")
         self.browser.go(screen)
 
@@ -41,7 +42,8 @@ class Figures(unittest.TestCase):
     def test_hot_keys_are_those_of_the_last_minute(self):
         node = self.start()[0]
         self.cluster.create_keyspace("dropped", n=3)
-        node.session([{"get": kv_pb2.GetRequest(keyspace=keyspace, key=b"once-" + keyspace.encode())} for keyspace in ("default", "dropped")] * 5000)
+        node.session([{"get": kv_pb2.GetRequest(keyspace=keyspace, key=b"once-" + keyspace.encode())}
+                      for keyspace in ("default", "dropped")] * 5000)
         self.open("keyspaces")
         self.browser.sees("once-default", "once-dropped")
         self.cluster.drop_keyspace("dropped")

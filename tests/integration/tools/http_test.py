@@ -220,7 +220,8 @@ class Api(ClusterTest):
                       {"op": "put", "key": "b-large", "value": "x" * ((1 << 20) + 1)}]
         results = self.ask(200, "POST", "/v1/batch/exact", json.dumps(operations)).json()["results"]
         self.assertEqual([result["status"] for result in results], [200, 412, 200, 200, 400])
-        results = self.ask(200, "POST", "/v1/batch/exact", json.dumps([{"op": "get", "key": each["key"]} for each in operations])).json()["results"]
+        gets = [{"op": "get", "key": each["key"]} for each in operations]
+        results = self.ask(200, "POST", "/v1/batch/exact", json.dumps(gets)).json()["results"]
         self.assertEqual([[each["value_base64"] for each in result["values"]] for result in results], [["/w=="], ["/w=="], [], [], []])
 
     def test_the_limits_of_a_batch(self):
@@ -277,7 +278,8 @@ class Api(ClusterTest):
             with gateway.watch("default/quiet?from_now=true"):
                 self.assertEqual(gateway.metric("watches"), 1)
             wait_until("the watch has ended", lambda: gateway.metric("watches") == 0)
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(gateway.url + "/v1/watch/default/quiet?from_now=true", timeout=30) as lines:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(gateway.url + "/v1/watch/default/quiet?from_now=true", timeout=30) as lines:
                 self.assertEqual([json.loads(next(lines))["event"] for _ in range(2)], ["started", "heartbeat"])
                 gateway.process.send_signal(signal.SIGTERM)
                 self.assertEqual(list(lines), [])
@@ -303,7 +305,8 @@ class Api(ClusterTest):
     def test_an_add_with_a_key_counts_once_through_any_gateway(self):
         key = uuid7()
         with Gateway(self.cluster) as other:
-            sums = [gateway.ask("POST", "exact/once?add=5", headers={"Idempotency-Key": key}).json()["value"] for gateway in (self.gateway, other) * 2]
+            sums = [gateway.ask("POST", "exact/once?add=5", headers={"Idempotency-Key": key}).json()["value"]
+                    for gateway in (self.gateway, other) * 2]
         self.assertEqual(sums, [5] * 4)
         self.assertEqual(self.ask(200, "POST", "exact/once?add=-1", Idempotency_Key=key).json()["value"], 4)
         self.assertEqual(self.ask(200, "POST", "exact/other?add=5", Idempotency_Key=key).json()["value"], 5)
@@ -321,7 +324,8 @@ class Api(ClusterTest):
         self.assertEqual(self.ask(409, "POST", "exact/no-stock?add=-1&lowest=0").json()["error"]["value"], 0)
 
     def test_the_keyspaces_are_those_of_the_command_line(self):
-        self.assertEqual(self.ask(200, "GET", "/v1/kv").json()["keyspaces"], json.loads(self.cluster.cli("-o", "json", "keyspace", "list").stdout))
+        self.assertEqual(self.ask(200, "GET", "/v1/kv").json()["keyspaces"],
+                         json.loads(self.cluster.cli("-o", "json", "keyspace", "list").stdout))
 
     def test_a_target_in_absolute_form(self):
         for host, status in ((self.gateway.url, 404), ("http://shop.example", 403)):
@@ -333,7 +337,8 @@ class Api(ClusterTest):
         port, = free_ports(1)
         self.ask(200, "PUT", "default/secret", b"v")
         with Gateway(self.cluster, "--metrics-listen", f"127.0.0.1:{port}") as gateway:
-            self.assertIn("--metrics-listen", run([PROGRAM, "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--metrics-listen", f"127.0.0.1:{port}"]).stderr)
+            refused = run([PROGRAM, "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--metrics-listen", f"127.0.0.1:{port}"])
+            self.assertIn("--metrics-listen", refused.stderr)
             gateway.port = port
             statuses = [gateway.ask(method, path, headers={"Host": "app-1.example"}).status
                         for method, path in (("GET", "/metrics"), ("OPTIONS", "/"), ("GET", "default/secret"), ("GET", "/v1/kv"))]
@@ -417,7 +422,8 @@ class Api(ClusterTest):
         self.assertEqual(run([PROGRAM, *sidecar["command"][1:], "--help"]).code, 0)
         if not shutil.which("node"):
             self.skipTest("there is no Node here")
-        self.assertEqual([run(["node", "--input-type=module", "-e", code]).stdout for code in blocks(page, "js")], [b"milk\n", b"theme dark\n"])
+        self.assertEqual([run(["node", "--input-type=module", "-e", code]).stdout for code in blocks(page, "js")],
+                         [b"milk\n", b"theme dark\n"])
 
 
 class ServiceConfig(unittest.TestCase):

@@ -55,7 +55,8 @@ class Inspect(ClusterTest):
         self.assertGreater(self.inspect("-k", "exact", "session")["values"][0]["ttl_ms"], 60_000)
 
     def test_the_default_check_of_haproxy_passes(self):
-        result = run(["curl", "--silent", "--fail", "--noproxy", "*", "--http1.0", "-X", "OPTIONS", f"127.0.0.1:{self.nodes[0].http_port}/servingz"])
+        result = run(["curl", "--silent", "--fail", "--noproxy", "*", "--http1.0", "-X", "OPTIONS",
+                      f"127.0.0.1:{self.nodes[0].http_port}/servingz"])
         self.assertEqual(result.stdout, b"ok\n")
 
 

@@ -38,7 +38,7 @@ size_t LiteralBytesIn(std::string_view body) {
     while (close < body.size() && body[close] != '"') close += body[close] == '\\' ? 2U : 1U;
     const std::string_view text = body.substr(open + 1, close - open - 1);
     if (is_statement) literals += std::min(std::ranges::count(text, ','), kLiteralsOfStatementMax);
-    is_statement = text == "Statement" || text.find("\\u00") != text.npos;  // an escape may hide that name
+    is_statement = text == "Statement" || text.contains("\\u00");  // an escape may hide that name
     open = body.find('"', close + 1);
   }
   return kBytesPerLiteral * static_cast<size_t>(literals);

@@ -39,7 +39,7 @@ void ReadIndexProjection(const json::value& given, Index& index) {
   if (included.size() > kIncludedMax) throw Invalid("NonKeyAttributes has over 100 names");
   for (const json::value& each : included) {
     std::string name = CheckedKeyName(AsText(each, "NonKeyAttributes"));
-    if (std::ranges::find(index.included, name) != index.included.end())
+    if (std::ranges::contains(index.included, name))
       throw Invalid("Duplicate name in NonKeyAttributes: ", Quoted(name));
     index.included.push_back(std::move(name));
   }

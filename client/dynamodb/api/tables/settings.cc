@@ -9,7 +9,7 @@ namespace {
 
 std::string TableOfArn(const Call& call, Fields& request, Verb verb) {
   const std::string_view arn = request.NeedText("ResourceArn");
-  if (!arn.starts_with("arn:") || arn.find("/index/") != std::string_view::npos)
+  if (!arn.starts_with("arn:") || arn.contains("/index/"))
     throw Invalid("ResourceArn is ", Quoted(arn),
                   ", but only the ARNs of tables take tags; DescribeTable shows a table's ARN");
   return TableNamed(call, arn, verb);

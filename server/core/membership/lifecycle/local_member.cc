@@ -86,7 +86,7 @@ void LocalMember::OnHello(Now now, NodeId from, const control::Hello& hello) {
   if (admission_ == Admission::kChecking) CountConfirmation(now, from, hello);
   if (departure_ != Departure::kAnnouncing) return;
   const std::span<const NodeId> finished = AtMost(control::Hello::kHandedOverMax, hello.handed_over);
-  if (std::ranges::find(finished, known_.self()) != finished.end()) announce_until_ = now.steady;
+  if (std::ranges::contains(finished, known_.self())) announce_until_ = now.steady;
 }
 
 void LocalMember::CountConfirmation(Now now, NodeId from, const control::Hello& hello) {

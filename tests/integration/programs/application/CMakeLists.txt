@@ -1,5 +1,5 @@
 # An application outside the tree: it knows nothing but the installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(application LANGUAGES CXX)
 find_package(gyre 0.1 REQUIRED)
 find_package(GTest REQUIRED)
