@@ -83,18 +83,19 @@ bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
 }
 
 NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas) {
-  NodeId first_slow;
+  NodeId first_impaired;
   NodeId first_silent;
   for (const NodeId node : replicas.ids()) {
     if (!turn.Up(node)) continue;
     const bool is_silent = IsSilent(turn, node);
-    const bool is_slow =
-        turn.conditions.any_impaired() && turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids());
-    if (!is_silent && !is_slow) return node;
-    NodeId& first = is_silent ? first_silent : first_slow;
+    const bool is_impaired =
+        turn.conditions.any_impaired() && (!turn.conditions.CanStore(node, /*is_delete=*/false) ||
+                                           turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids()));
+    if (!is_silent && !is_impaired) return node;
+    NodeId& first = is_silent ? first_silent : first_impaired;
     if (!first) first = node;
   }
-  return first_slow ? first_slow : first_silent;
+  return first_impaired ? first_impaired : first_silent;
 }
 
 }  // namespace gyre

@@ -30,8 +30,9 @@ class SilentPeers {
 
   // Pings a silent node again from time to time, because messages can be lost.
   bool IsSilent(const Turn& turn, NodeId node);
-  // The first replica that is up, and neither silent nor slow (message/conditions.h). If there is none, a
-  // slow one comes before a silent one. Zero if none is up.
+  // The first replica that is up, and neither silent nor impaired (message/conditions.h). If there is none,
+  // an impaired one comes before a silent one. Zero if none is up. A round does not need its proposer's disk.
+  // But a full or stalled disk cannot store a new layout, and forwarded calls would wait for that.
   NodeId FirstResponsive(const Turn& turn, const ReplicaSet& replicas);
 
  private:

@@ -70,6 +70,21 @@ TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
   EXPECT_EQ(decided_by_first(), 3);
 }
 
+TEST(ImpairedCoordinator, CallsGetPastAFirstReplicaThatCannotStoreTheNewestLayout) {
+  for (const bool is_hung : {false, true}) {
+    ImpairedScene scene(ConflictRule::kLinearizable);
+    SimNode& first = scene.cluster.node(scene.first);
+    is_hung ? first.StallDiskUntil(scene.world.now() + Seconds(3600))
+            : first.FillDisk(StoreHealth::Takes::kNothing);
+    const size_t other = scene.AnyOther();
+    ASSERT_EQ(scene.cluster.Change(other, LayoutChange::Create{{.name = "more", .n = 3}}), absl::OkStatus());
+    scene.cluster.Run(Seconds(5));
+    ASSERT_LT(scene.cluster.core(scene.first).layouts().mark().epoch,
+              scene.cluster.core(other).layouts().mark().epoch);
+    for (size_t node = 0; node < 3; ++node) EXPECT_EQ(scene.PutAt(node, "milk"), absl::OkStatus()) << node;
+  }
+}
+
 TEST(ImpairedCoordinator, IfAllNodesAreDistantTheFirstReplicaStays) {
   ImpairedScene scene(ConflictRule::kLinearizable);
   scene.cluster.delays = [](size_t from, size_t to) { return from == to ? Micros{} : Millis(100); };
