@@ -110,7 +110,6 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS gyre-cli)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgyre${GYRE_SOVERSION} (= ${PROJECT_VERSION}-1), libabsl-dev")
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/library/triggers)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/server/postinst ${gyre_files}/debian/server/prerm
     ${gyre_files}/debian/server/postrm)
 install(FILES ${gyre_files}/debian/gyred.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT server)

@@ -119,7 +119,6 @@ class DebianPackages(unittest.TestCase):
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
         harmless = ["initial-upload-closes-no-bugs",  # they are not for Debian's archive
-                    "maintscript-calls-ldconfig",  # CPack adds the call, beside our trigger
                     "pkg-config-unavailable-for-cross-compilation",  # the library lies in lib/, as in any other prefix
                     "wrong-name-for-upstream-changelog"]  # the manual links to it by its name
         result = run(["lintian", "--fail-on", "error,warning", "--allow-root", "--suppress-tags", ",".join(harmless),
@@ -155,7 +154,7 @@ class DebianPackages(unittest.TestCase):
     def test_the_http_gateway_runs_from_its_package_against_a_cluster_with_tls(self):
         root = os.path.join(self.directory, "http")
         output("dpkg", "-x", self.packages["gyre-http"], root)
-        with SecuredCluster(permissions=["shop default read+write", "shop orders read+write+scan"]) as cluster:
+        with SecuredCluster(permissions=["shop default read+write", "shop orders read+write+delete+scan"]) as cluster:
             cluster.create_keyspace("orders", n=3, conflict="linearizable", partition_until=b"/")
             cluster.create_keyspace("hidden", n=3)
             shop = cluster.authority.user("client", "shop")
