@@ -69,6 +69,12 @@ class BackupTest(ClusterTest):
     def backup(self, *flags, path=None, cluster=None):
         return self.gyre_json(cluster or self.cluster, "cluster", "backup", path or self.path, *flags)
 
+    def backup_beside_damage(self, path, cluster=None):
+        """The new generation is whole, but what an older one lacks prevents pruning."""
+        result = (cluster or self.cluster).cli("-o", "json", "cluster", "backup", path, seconds=LONG_SECONDS)
+        self.assert_exit(1, result, "the backup is complete, but damage prevents pruning")
+        return json.loads(result.stdout)
+
     def restore(self, cluster, *flags, path=None):
         return self.gyre_json(cluster, "cluster", "restore", path or self.path, "--yes", *flags)
 
@@ -199,7 +205,7 @@ class BackupTest(ClusterTest):
         again = self.backup(cluster=cluster)
         with tempfile.TemporaryDirectory(prefix="gyre-backup-test-") as whole:
             shutil.copytree(os.path.join(self.path, "generations"), os.path.join(whole, "generations"))
-            fresh = self.backup(path=whole, cluster=cluster)
+            fresh = self.backup_beside_damage(whole, cluster)
             self.assertEqual(chunks_of(self.path), chunks_of(whole))
         self.assertEqual((again["nodes"], again["keys"], again["bytes"]), (fresh["nodes"], fresh["keys"], fresh["bytes"]))
         self.assertEqual(fresh["unread"], 0)
@@ -318,7 +324,7 @@ class BackupTest(ClusterTest):
                 result = target.cli("-o", "json", "cluster", "restore", self.path)
                 self.assert_json_error(1, result, os.path.basename(path))
                 self.assertEqual(target.nodes[0].scan(), [])
-            taken = self.backup()
+            taken = self.backup_beside_damage(self.path)
             self.assertEqual((taken["generation"], taken["reused"]), (2, 0))
             self.restore(target)
             self.assert_same(target)

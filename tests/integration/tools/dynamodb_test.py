@@ -268,7 +268,7 @@ class OneCluster(unittest.TestCase):
         page = read(ROOT / "docs/using/dynamodb.md")
         names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics?with=query")[1], re.MULTILINE)
         flags = re.findall(r"^  (?:-h,)?(--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
-        self.assertEqual((len(names), len(flags)), (18, 22))
+        self.assertEqual((len(names), len(flags)), (19, 22))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
     def test_one_table_is_restored_while_the_front_runs(self):
