@@ -47,7 +47,8 @@ LongCalls::Running::Running(KeyCall its_call, gateway::Caller its_caller)
       caller(its_caller),
       stream(caller, gateway::Join("Content-Type: application/x-ndjson\r\n", kSafetyHeaders)) {}
 
-void LongCalls::Start(KeyCall call, gateway::Caller caller, std::function<void(HttpResponse)> respond) {
+void LongCalls::Start(KeyCall call, gateway::Caller caller,
+                      const std::function<void(HttpResponse)>& respond) {
   const absl::MutexLock lock(&mutex_);
   const auto running = running_.emplace(running_.end(), std::move(call), caller);
   const auto work = [this, running, respond] {

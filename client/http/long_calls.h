@@ -23,10 +23,10 @@ class LongCalls {
   static constexpr size_t kThreadsMax = 1024;  // A node serves no more watches than this.
   static constexpr std::chrono::seconds kHeartbeat{10};
 
-  LongCalls(Client client, AdminClient admin) : client_(std::move(client)), admin_(std::move(admin)) {}
+  LongCalls(Client client, const AdminClient& admin) : client_(std::move(client)), admin_(admin) {}
 
   // For Operation::kWatch and kKeyspaces. Never blocks. Calls `respond` once, from any thread.
-  void Start(KeyCall call, gateway::Caller caller, std::function<void(HttpResponse)> respond);
+  void Start(KeyCall call, gateway::Caller caller, const std::function<void(HttpResponse)>& respond);
   // Call it about once a second. It ends the watches whose readers have left, and sends the heartbeats.
   void Tick();
   // Ends all watches.

@@ -131,7 +131,7 @@ void Service::Handle(HttpRequest request, std::function<void(HttpResponse)> resp
     return StartCall(env_, *std::move(call), std::move(request), std::move(finish));
   if (operation == Operation::kBatch)
     return StartBatch(env_, batch_memory_, *call, request, std::move(finish));
-  long_calls_.Start(*std::move(call), request.caller, std::move(finish));
+  long_calls_.Start(*std::move(call), request.caller, finish);
 }
 
 void Service::Tick() {

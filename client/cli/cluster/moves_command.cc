@@ -1,5 +1,6 @@
 // cluster moves: how data moves, and control over it.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -109,7 +110,7 @@ Table MoversTable(const Session& session, const AllMoves& all) {
     const bool is_known = status != all.info.nodes.end();
     const auto remark = [&](const std::string& paused) {
       const std::string refills = is_known && status->filling ? "refills its store" : "";
-      return !node.paused ? refills : paused + (refills.empty() ? "" : ", " + refills);
+      return !node.paused ? refills : absl::StrCat(paused, refills.empty() ? "" : ", ", refills);
     };
     // A pause outlasts its rebalance.
     const std::string paused = rebalances ? "paused" : "the next rebalance starts paused";

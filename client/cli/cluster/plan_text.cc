@@ -16,6 +16,7 @@ namespace {
 
 std::vector<std::vector<Cell>> ChangeRows(const ClusterChanges& changes) {
   std::vector<std::vector<Cell>> rows;
+  rows.reserve(changes.add.size());
   for (const std::string& node : changes.add) rows.push_back({"  add", node, ""});
   for (const std::string& node : changes.remove) rows.push_back({"  remove", node, ""});
   for (const auto& each : changes.replace) rows.push_back({"  replace", each.old, "by " + each.by});
