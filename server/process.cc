@@ -15,9 +15,9 @@
 #include <unistd.h>
 #include <vector>
 
-#include "proto/support/text/utf8.h"
 #include "proto/support/queued_log.h"
 #include "proto/support/service_manager.h"
+#include "proto/support/text/utf8.h"
 #include "server/datadir/files.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/node_store.h"

@@ -86,7 +86,7 @@ void Write(Updating& update, GetResult read, Resolved resolved, std::function<vo
                        .ttl = options.ttl,
                        .timeout = options.timeout};
   InternalWrite{.else_expires_at_ms = expiry}.Start(update.client, update.key, *std::move(resolved), put,
-                                                  written);
+                                                    written);
 }
 
 // A linearizable key refuses the write when another came between, and any other key when too many did. Those

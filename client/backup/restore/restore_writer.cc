@@ -107,7 +107,7 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job) {
     options.may_have_been_sent = true;
   }
   const InternalWrite internal = {.beyond_partition_limit = true,
-                                .version_above = job->key.linearizable_version};
+                                  .version_above = job->key.linearizable_version};
   internal.Start(client_, job->key.key, what.bytes, options,
                  [this, job](const absl::StatusOr<PutResult>& put) { AfterPut(job, put); });
 }
