@@ -356,6 +356,24 @@ TEST_F(RegisterTraces, AMajorityOfLostStoresClosesUntilThatIsAccepted) {
   EXPECT_GT(Put(c, "y"), version);
 }
 
+TEST_F(RegisterTraces, TheAcceptedLossOfAnOnlyReplicaOutlastsANewLayout) {
+  ScriptedCluster single({.keyspaces = {{.name = "r", .n = 1, .conflict = ConflictRule::kLinearizable}}});
+  single.Run(Seconds(1));
+  single.node(0).LoseDisk();
+  single.Start(0);
+  ASSERT_TRUE(single.RunUntil([&] { return single.core(0).voter_recovery().closed(); }));
+  single.SetFilter(
+      [](size_t, size_t, const Message& sent) { return !std::holds_alternative<peer::Reach>(sent.body); });
+  single.node(0).Push(AcceptLoss{});
+  single.Run(Millis(10));
+  single.Kill(2);
+  single.GiveUp(2);
+  single.Run(Millis(100));
+  ASSERT_TRUE(single.core(0).voter_recovery().abstains());
+  single.SetFilter(nullptr);
+  EXPECT_TRUE(single.RunUntil([&] { return !single.core(0).voter_recovery().abstains(); }, Seconds(30)));
+}
+
 TEST_F(RegisterTraces, AcceptedDamageOpensNoKeysThatHaveOtherReplicas) {
   Put(a, "x");
   LoseStore(b);

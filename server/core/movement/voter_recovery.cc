@@ -9,6 +9,14 @@
 #include "server/core/layout/neighbours.h"
 
 namespace gyre {
+namespace {
+
+bool DifferOnlyInVoters(const Layout& before, const Layout& now) {
+  return now.epoch - before.epoch <= 1 && PlaceAlike(before, now) && before.given_up == now.given_up &&
+         before.former_ids == now.former_ids;
+}
+
+}  // namespace
 
 void VoterRecovery::OnLayoutsChanged(const Turn& turn) {
   if (epoch_ != turn.view()->layout.epoch || moving_ != turn.layouts.moving()) return Plan(turn);
@@ -28,6 +36,7 @@ void VoterRecovery::Plan(const Turn& turn) {
   const std::shared_ptr<const View> last = std::exchange(planned_by_, turn.view());
   const bool renewed = last != nullptr && last != turn.view() && PlaceAlike(last->layout, view.layout);
   if (!renewed) parts_.acceptor.CaughtUpIn({}, 0);
+  if (last == nullptr || moving_ || !DifferOnlyInVoters(last->layout, view.layout)) answers_since_ = epoch_;
   if (has_registers_) neighbours_ = NeighboursOf(view, turn.self);
   comparisons_.clear();
   question_ = 0;
@@ -175,6 +184,9 @@ bool VoterRecovery::AllAnswered(const Turn& turn) const {
 }
 
 void VoterRecovery::OnLossAccepted(const Turn& turn) {
+  // A new layout makes new duties. Where no other replica can lose a store meanwhile, the consent still
+  // holds.
+  damage_accepted_ = damage_accepted_ || closed_;
   for (RangeDuty& duty : duties_) {
     if (closed_ && IsHopeless(duty, answers_, turn)) duty.loss_accepted = true;
   }
@@ -223,7 +235,8 @@ void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const
     parts_.proposer.StartOver(turn);
     Plan(turn);
   }
-  if (question_ != 0 && reach.answers == question_ && epoch == epoch_ && turn.Up(from)) {
+  const bool knows_layout = epoch >= answers_since_ && epoch <= epoch_;
+  if (question_ != 0 && reach.answers == question_ && knows_layout && turn.Up(from)) {
     if (answers_.insert_or_assign(from, reach).second) advance_at_ = {};
     Distrust(from);
   }

@@ -110,6 +110,9 @@ class VoterRecovery final : public BackgroundJob {
   std::vector<RangeDuty> duties_;
   std::shared_ptr<const View> planned_by_;
   uint64_t epoch_ = 0;
+  // An answer counts from this epoch on: the later layouts have only renewed the voters. A witness with a
+  // full disk cannot store the renewal that this node's own loss has caused.
+  uint64_t answers_since_ = 0;
   bool moving_ = false;
   bool has_registers_ = false;
   std::set<NodeId> neighbours_;

@@ -14,5 +14,13 @@ TEST(ImpairedSim, TheFirstSeeds) {
   EXPECT_EQ(batch.Emptiness(), "");
 }
 
+// In these, a full disk cannot store the layout that the loss of another store causes.
+TEST(ImpairedSim, ANodeGetsItsVoteBesideAWitnessWithAnOlderLayout) {
+  Batch batch;
+  for (const uint64_t seed : {206u, 486u})
+    batch.Run({.seed = seed, .kind = SimulationKind::kImpaired}, false);
+  EXPECT_EQ(batch.failed, std::vector<uint64_t>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
