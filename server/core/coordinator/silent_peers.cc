@@ -83,19 +83,24 @@ bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
 }
 
 NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas) {
-  NodeId first_impaired;
-  NodeId first_silent;
+  enum Rank : uint8_t { kHealthy, kSlow, kWithoutDisk, kSilent, kDown };
+  const auto rank_of = [&](NodeId node) {
+    if (!turn.Up(node)) return kDown;
+    if (IsSilent(turn, node)) return kSilent;
+    if (!turn.conditions.any_impaired()) return kHealthy;
+    if (!turn.conditions.CanStore(node, /*is_delete=*/true)) return kWithoutDisk;
+    return turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids()) ? kSlow : kHealthy;
+  };
+  NodeId best;
+  Rank best_rank = kDown;
   for (const NodeId node : replicas.ids()) {
-    if (!turn.Up(node)) continue;
-    const bool is_silent = IsSilent(turn, node);
-    const bool is_impaired =
-        turn.conditions.any_impaired() && (!turn.conditions.CanStore(node, /*is_delete=*/false) ||
-                                           turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids()));
-    if (!is_silent && !is_impaired) return node;
-    NodeId& first = is_silent ? first_silent : first_impaired;
-    if (!first) first = node;
+    const Rank rank = rank_of(node);
+    if (rank == kHealthy) return node;
+    if (rank >= best_rank) continue;
+    best = node;
+    best_rank = rank;
   }
-  return first_impaired ? first_impaired : first_silent;
+  return best;
 }
 
 }  // namespace gyre

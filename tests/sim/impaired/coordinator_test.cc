@@ -71,16 +71,18 @@ TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
 }
 
 TEST(ImpairedCoordinator, CallsGetPastAFirstReplicaThatCannotStoreTheNewestLayout) {
-  for (const bool is_hung : {false, true}) {
+  constexpr int kHung = static_cast<int>(StoreHealth::Takes::kRepairs) + 1;
+  for (int takes = 0; takes <= kHung; ++takes) {
+    SCOPED_TRACE(takes);
     ImpairedScene scene(ConflictRule::kLinearizable);
     SimNode& first = scene.cluster.node(scene.first);
-    is_hung ? first.StallDiskUntil(scene.world.now() + Seconds(3600))
-            : first.FillDisk(StoreHealth::Takes::kNothing);
+    takes == kHung ? first.StallDiskUntil(scene.world.now() + Seconds(3600))
+                   : first.FillDisk(static_cast<StoreHealth::Takes>(takes));
     const size_t other = scene.AnyOther();
     ASSERT_EQ(scene.cluster.Change(other, LayoutChange::Create{{.name = "more", .n = 3}}), absl::OkStatus());
     scene.cluster.Run(Seconds(5));
-    ASSERT_LT(scene.cluster.core(scene.first).layouts().mark().epoch,
-              scene.cluster.core(other).layouts().mark().epoch);
+    const auto epoch_of = [&](size_t node) { return scene.cluster.core(node).layouts().mark().epoch; };
+    EXPECT_TRUE(takes != 0 || epoch_of(scene.first) < epoch_of(other));
     for (size_t node = 0; node < 3; ++node) EXPECT_EQ(scene.PutAt(node, "milk"), absl::OkStatus()) << node;
   }
 }
