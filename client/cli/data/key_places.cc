@@ -57,7 +57,6 @@ absl::StatusOr<std::set<std::string>> DotsOf(const absl::StatusOr<RecordDump>& d
 
 std::string StateOfCopy(const absl::StatusOr<std::set<std::string>>& dots,
                         const absl::StatusOr<GetResult>& key) {
-  if (absl::IsPermissionDenied(dots.status())) return "forbidden";
   if (!dots.ok()) return absl::IsDataLoss(dots.status()) ? "damaged" : "unreachable";
   if (!key.ok()) return dots->empty() ? "missing" : "present";
   if (dots->size() == key->values.size() &&
@@ -114,7 +113,9 @@ void Locate(Session& session, const std::string& key) {
 
 // The copies are read first, because the get repairs them. They are also shown if the get has no quorum.
 void Inspect(Session& session, const std::string& key) {
-  const auto location = session.Admin().Locate(session.keyspace, key);
+  absl::StatusOr<Location> location = session.Admin().Locate(session.keyspace, key);
+  const bool is_client = absl::IsPermissionDenied(location.status());
+  if (is_client) location = Location();
   if (!location.ok()) return session.Fail(location.status(), Effect::kRead);
   std::vector<std::future<absl::StatusOr<RecordDump>>> dumps;
   dumps.reserve(location->primaries.size());
@@ -141,7 +142,13 @@ void Inspect(Session& session, const std::string& key) {
     json["replicas"][i]["copy"] = copy;
     table.rows[i].emplace_back(copy);
   }
-  session.json ? session.Print(json) : session.PrintTable(std::move(table));
+  if (session.json) {
+    session.Print(json);
+  } else if (is_client) {
+    session.Say("To see its replicas, use an admin certificate.");
+  } else {
+    session.PrintTable(std::move(table));
+  }
   if (!state.ok()) return session.Fail(state.status(), Effect::kRead);
   if (!state->found()) session.exit_code = kKeyNotFound;
 }
