@@ -7,6 +7,7 @@ const {randomBytes} = require('crypto');
 const fs = require('fs');
 const path = require('path');
 const timers = require('timers/promises');
+const tls = require('tls');
 
 const [endpoints, protoRoot, ca, certificate, key, modules] = process.argv.slice(2);
 const grpc = require(path.join(modules, '@grpc/grpc-js'));
@@ -17,7 +18,7 @@ const loaded = loader.loadSync(['gyre/v1/kv.proto', 'gyre/v1/admin.proto'], {
   includeDirs: [protoRoot], keepCase: true, longs: String, enums: String, defaults: true, oneofs: true});
 const gyre = grpc.loadPackageDefinition(loaded).gyre.v1;
 const Refusal = protobuf.loadSync(path.join(protoRoot, 'gyre/v1/kv.proto')).lookupType('gyre.v1.Refusal');
-const credentials = grpc.credentials.createSsl(...[ca, key, certificate].map((f) => fs.readFileSync(f)));
+const pems = [ca, key, certificate].map((file) => fs.readFileSync(file));
 
 const ATTEMPTS = 8;
 const ATTEMPT_MS = 3000;
@@ -34,11 +35,19 @@ class OutcomeUnknown extends Error {
   }
 }
 
+// grpc-js sends the host as the TLS server name, and Node refuses an IP address there. So this sends another
+// name, and still checks the certificate against the host.
+function connect(Service, address) {
+  const host = address.replace(/^\[|\]?:\d+$/g, '');
+  const checkServerIdentity = (_, peer) => tls.checkServerIdentity(host, peer);
+  return new Service(address, grpc.credentials.createSsl(...pems, {checkServerIdentity}),
+    {'grpc.max_receive_message_length': 32 << 20, 'grpc.ssl_target_name_override': 'gyre'});
+}
+
 // Uses one node until a call fails there, and then the next node.
 class Failover {
   constructor(Service, addresses) {
-    const options = {'grpc.max_receive_message_length': 32 << 20};
-    this.stubs = addresses.map((address) => new Service(address, credentials, options));
+    this.stubs = addresses.map((address) => connect(Service, address));
     this.current = 0;
   }
 
