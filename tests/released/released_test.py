@@ -137,7 +137,7 @@ class FormerLayouts(Recorded, unittest.TestCase):
         self.assertEqual(repository.numbers(), [0, 1])
         repository.restore(cluster, "--generation", 0, "--only", "default", "--as", "copy")
         self.assert_holds(cluster, {"copy": rows["default"]})
-        self.assertEqual(repository.backup(cluster, *KEEP_ONE)["pruned"]["removed"], [0, 1])
+        self.assertEqual(repository.backup(cluster, *KEEP_ONE, "--yes")["pruned"]["removed"], [0, 1])
         self.assertEqual([*self.scratch.glob("backup/manifest.*"), *self.scratch.glob("backup/chunks/*/*")], [])
 
     def test_a_backup_with_mixed_packs_stays_whole_while_it_is_a_last_copy(self):

@@ -266,6 +266,8 @@ class BackupTest(ClusterTest):
             taken = self.backup()
             self.assertEqual((taken["damaged"], taken["files"] - taken["reused"]), (chunks, chunks))
         path, chunks = pack()
+        if (int(path.name, 16) + taken["generation"]) % 10 == 0:  # the next backup would verify this pack in its turn
+            self.backup()
         flip_a_bit(path, 0)
         self.assertEqual(self.backup()["damaged"], 0)
         taken = self.backup("--verify")

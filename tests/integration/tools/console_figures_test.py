@@ -122,6 +122,9 @@ class Figures(unittest.TestCase):
 
     def test_sums_that_lack_a_node_are_marked(self):
         nodes = self.start()
+        self.open("overview", nodes[0])
+        # A node that starts again within the same step of the history would fill that step.
+        wait_until("the first step is over", lambda: len(json.loads(nodes[0].http("/api/history")[1])["at_ms"]) >= 2, 60)
         self.open("overview")
         self.browser.sees("Read latency")
         for node in nodes[1:]:
