@@ -36,10 +36,17 @@ configure() {
 # CMake remembers its compiler and libraries, and would mix them with those that are installed next.
 forget_configuration() { rm -f "$root/build/"{CMakeCache.txt,build.ninja,buildable-parts}; }
 
+# Whether the default compiler and CMake are new enough. apt has neither.
+has_toolchain() {
+  local compiler cmake
+  compiler=$("${CXX:-c++}" -dumpversion 2>/dev/null) && cmake=$(cmake --version 2>/dev/null) || return 1
+  ((${compiler%%.*} >= 16)) && printf '%s\n' "cmake version 4.4" "${cmake%%$'\n'*}" | sort --version-sort --check=quiet
+}
+
 # Installs the packages for PARTS, on a system that has apt.
 install_by_apt() {
   local lists=("$root/deploy/packages")
-  command -v apt-get >/dev/null || return 1
+  command -v apt-get >/dev/null && has_toolchain || return 1
   [[ $* != *dynamodb* && $* != *http* ]] || lists+=("$root/deploy/dynamodb-packages")
   [[ $* != *tests* ]] || lists+=("$root/tests/basic-packages")
   "$root/deploy/install-packages" "${lists[@]}"
@@ -91,7 +98,7 @@ prepare_build() {
   done
   die "a compiler, a build tool or a library is missing; build/configure.log says which.
 Install micromamba or conda, and run this command again: it then fetches everything, without root.
-Or install what deploy/environment.yml lists with your system's package manager."
+Or install GCC 16, CMake 4.4 and the libraries of deploy/environment.yml by other means."
 }
 
 # --- building -----------------------------------------------------------------------------------------------

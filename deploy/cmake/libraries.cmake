@@ -1,6 +1,7 @@
 # The libraries of others: those of the SDK first, which needs no more.
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
+include_directories(BEFORE SYSTEM ${CMAKE_CURRENT_LIST_DIR}/shims)
 find_package(OpenSSL REQUIRED)
 if(NOT TARGET protobuf::protoc)  # a project around Gyre may have found it already
   find_package(Protobuf CONFIG QUIET)

@@ -29,7 +29,11 @@ add_custom_target(gyre_runtime ALL DEPENDS ${made}/libstdc++.so.6)
 add_dependencies(gyre_installable gyre_runtime)
 
 function(gyre_install_program program component)
-  set_target_properties(${program} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/gyre/${component})
+  # Linked with its final path: CMake would otherwise reserve room by empty entries, which mean the current directory.
+  if(NOT GYRE_SHARED_FOLDERS)
+    set_target_properties(${program} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/gyre/${component}
+                                                INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
+  endif()
   install(TARGETS ${program} COMPONENT ${component})
   install(FILES ${made}/libstdc++.so.6 DESTINATION lib/gyre/${component} COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()

@@ -16,6 +16,9 @@ target_link_options(gyre_sdk PRIVATE LINKER:--exclude-libs,libgyre_kv.a:libgyre_
 target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)  # a program chooses its own standard, so the headers need no more
+if(absl_VERSION VERSION_LESS 20250127)  # its headers include <ciso646>, which would give each program a #warning
+  target_compile_options(gyre_sdk INTERFACE -Wno-cpp)
+endif()
 # The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
 set(GYRE_SOVERSION 0.8)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}

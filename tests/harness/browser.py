@@ -51,7 +51,7 @@ def large_cluster():
 class Browser(contextlib.AbstractContextManager):
     def __init__(self):
         if shutil.which("chromedriver") is None:
-            raise unittest.SkipTest("there is no Chromium here: apt-get install chromium chromium-driver python3-selenium npm")
+            raise unittest.SkipTest("there is no Chromium here: apt-get install chromium chromium-driver python3-selenium")
         from selenium import webdriver
         install(pathlib.Path(__file__).parent / "axe", BUILD / "axe")
         options = webdriver.ChromeOptions()

@@ -132,6 +132,11 @@ class DebianPackages(unittest.TestCase):
             loaded = re.findall(r"libstdc\+\+\S* => (\S+)", output("ldd", os.path.join(root, "usr/bin", program)))
             self.assertEqual([os.path.normpath(path) for path in loaded], [f"{root}/usr/lib/gyre/{part}/libstdc++.so.6"])
 
+    def test_no_program_searches_the_current_directory_for_libraries(self):
+        for part, program in (("server", GYRED), ("cli", GYRE)):
+            self.assertEqual(re.findall(r"R(?:UN)?PATH\).*\[(.*)\]", output("readelf", "--dynamic", program)),
+                             ["$ORIGIN/../lib/gyre/" + part])
+
     def test_what_is_unpacked_runs(self):
         root = os.path.join(self.directory, "unpacked")
         for package in self.packages.values():
@@ -176,7 +181,8 @@ class DebianPackages(unittest.TestCase):
                 self.assertEqual([gateway.ask("POST", "orders/ada/1?add=1", headers=key).json()["value"] for _ in range(2)], [8, 8])
                 self.assertEqual(gateway.ask("DELETE", "orders/ada/1", headers={"If-Match": "*"}).status, 200)
             inspected = json.loads(cluster.cli("-o", "json", "inspect", "cart", user=shop).stdout)
-            self.assertEqual((inspected["values"], {each["copy"] for each in inspected["replicas"]}), ([{"bytes": 4, "ttl_ms": None}], {"forbidden"}))
+            self.assertEqual((inspected["values"], inspected["replicas"]), ([{"bytes": 4, "ttl_ms": None}], []))
+            self.assertEqual(cluster.cli("inspect", "cart", "-k", "hidden", user=shop).code, 7)
 
     def test_manual_pages_are_clean(self):
         need("man")
