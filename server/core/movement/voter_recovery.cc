@@ -184,8 +184,8 @@ bool VoterRecovery::AllAnswered(const Turn& turn) const {
 }
 
 void VoterRecovery::OnLossAccepted(const Turn& turn) {
-  // A new layout makes new duties. Where no other replica can lose a store meanwhile, the consent still
-  // holds.
+  // A new layout replaces the duties. For keys with N = 1 the consent stays valid, because no further copy
+  // can be lost.
   damage_accepted_ = damage_accepted_ || closed_;
   for (RangeDuty& duty : duties_) {
     if (closed_ && IsHopeless(duty, answers_, turn)) duty.loss_accepted = true;
