@@ -366,12 +366,28 @@ TEST_F(RegisterTraces, TheAcceptedLossOfAnOnlyReplicaOutlastsANewLayout) {
       [](size_t, size_t, const Message& sent) { return !std::holds_alternative<peer::Reach>(sent.body); });
   single.node(0).Push(AcceptLoss{});
   single.Run(Millis(10));
-  single.Kill(2);
-  single.GiveUp(2);
+  single.RenewVoters();
   single.Run(Millis(100));
   ASSERT_TRUE(single.core(0).voter_recovery().abstains());
   single.SetFilter(nullptr);
   EXPECT_TRUE(single.RunUntil([&] { return !single.core(0).voter_recovery().abstains(); }, Seconds(30)));
+}
+
+TEST_F(RegisterTraces, AnAcceptedLossOfTwoStoresOutlastsANewLayout) {
+  Put(a, "x");
+  cluster.Run(Seconds(1));
+  LoseStore(a);
+  LoseStore(b);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(a).voter_recovery().closed(); }));
+  hold = [](size_t, size_t, const Message& sent) { return std::holds_alternative<peer::Reach>(sent.body); };
+  cluster.node(a).Push(AcceptLoss{});
+  cluster.Run(Millis(10));
+  cluster.RenewVoters();
+  cluster.Run(Millis(100));
+  ASSERT_TRUE(cluster.core(a).voter_recovery().abstains());
+  hold = nullptr;
+  ASSERT_TRUE(GetsVote(a) && GetsVote(b));
+  EXPECT_EQ(Get(c), "x");
 }
 
 TEST_F(RegisterTraces, AcceptedDamageOpensNoKeysThatHaveOtherReplicas) {

@@ -150,6 +150,16 @@ void ScriptedCluster::ChangeKeyspaces(const Layout& changed) {
   }
 }
 
+void ScriptedCluster::RenewVoters() {
+  ASSERT_FALSE(moving());
+  Layout next = view_->layout;
+  ++next.epoch;
+  next.base_digest = view_->digest;
+  layouts_.view = view_ = *MakeView(std::move(next));
+  ++layouts_.stamp;
+  TellLayouts();
+}
+
 void ScriptedCluster::AbortMove() {
   ASSERT_TRUE(moving());
   Layout back = layouts_.other->layout;

@@ -62,6 +62,8 @@ class ScriptedCluster final : private sim::SimNode::Host {
   void BeginMove(Layout next);
   // In mid-movement, the keyspaces become those of `changed`.
   void ChangeKeyspaces(const Layout& changed);
+  // A layout that changes nothing, as a node asks for after it has lost its store.
+  void RenewVoters();
   // Goes back, in mid-movement.
   void AbortMove();
   // The node is given up, whether it runs or not. Only `told` hear of it, or all others.

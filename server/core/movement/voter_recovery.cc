@@ -16,6 +16,15 @@ bool DifferOnlyInVoters(const Layout& before, const Layout& now) {
          before.former_ids == now.former_ids;
 }
 
+// REQUIRES: both are for the same ranges, in any order.
+void KeepAcceptedLosses(const std::vector<RangeDuty>& former, std::vector<RangeDuty>& duties) {
+  std::set<std::pair<uint32_t, Token>> accepted;
+  for (const RangeDuty& duty : former) {
+    if (duty.loss_accepted) accepted.emplace(duty.keyspace, duty.range.end);
+  }
+  for (RangeDuty& duty : duties) duty.loss_accepted |= accepted.contains({duty.keyspace, duty.range.end});
+}
+
 }  // namespace
 
 void VoterRecovery::OnLayoutsChanged(const Turn& turn) {
@@ -30,7 +39,7 @@ void VoterRecovery::Plan(const Turn& turn) {
   epoch_ = view.layout.epoch;
   moving_ = turn.layouts.moving();
   has_registers_ = HasRegisters(view.layout);
-  duties_.clear();
+  const std::vector<RangeDuty> former = std::exchange(duties_, {});
   // Each node that loses its store asks for a layout that changes nothing. That must not cost this one its
   // votes.
   const std::shared_ptr<const View> last = std::exchange(planned_by_, turn.view());
@@ -41,8 +50,9 @@ void VoterRecovery::Plan(const Turn& turn) {
   comparisons_.clear();
   question_ = 0;
   closed_ = false;
-  if (parts_.acceptor.forgot()) return PlanLostRanges(turn);
-  PlanIncomingRanges(turn);
+  if (!parts_.acceptor.forgot()) return PlanIncomingRanges(turn);
+  PlanLostRanges(turn);
+  if (renewed) KeepAcceptedLosses(former, duties_);
 }
 
 void VoterRecovery::PlanIncomingRanges(const Turn& turn) {
@@ -184,9 +194,6 @@ bool VoterRecovery::AllAnswered(const Turn& turn) const {
 }
 
 void VoterRecovery::OnLossAccepted(const Turn& turn) {
-  // A new layout replaces the duties. For keys with N = 1 the consent stays valid, because no further copy
-  // can be lost.
-  damage_accepted_ = damage_accepted_ || closed_;
   for (RangeDuty& duty : duties_) {
     if (closed_ && IsHopeless(duty, answers_, turn)) duty.loss_accepted = true;
   }
