@@ -229,6 +229,7 @@ void Cluster::NoticeGivenUp() {
   for (const NodeId node : view_->layout.given_up) {
     const size_t index = IndexOf(node);
     if (dead_.contains(index)) continue;
+    world_.Trace(nodes_[index]->name(), [] { return "is given up for good"; });
     Bury(index);
     world_.In({0}, [this] { Lost(); });
   }

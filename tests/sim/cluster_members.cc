@@ -84,6 +84,11 @@ std::vector<SimNode*> Cluster::HoldersOf(const std::string& keyspace, const std:
 }
 
 void Cluster::Told(SimNode& from, const std::string& to_address, control::Message message) {
+  // The judges must look at the disks at once after a give-up. Later, a replica that has refilled without the
+  // lost node holds a stable cut, which would count as having every write below it.
+  const std::shared_ptr<const View>& known = Control(from).layouts().view;
+  if (known != nullptr && known->layout.given_up.size() > view_->layout.given_up.size()) view();
+
   Random& random = world_.random();
   const size_t a = IndexOf(from.id());
   for (size_t b = 0; b < nodes_.size(); ++b) {
