@@ -49,6 +49,13 @@ class Interop(ClusterTest):
             # What it wrote is what others read.
             self.assertEqual(node.values(b"node-js/1"), [b"\x01\x00\xff"])
 
+    def test_node_refuses_a_certificate_for_another_host(self):
+        install(SOURCE, INSTALLED)
+        files = [self.cluster.authority.path(name) for name in ("ca.pem", self.cluster.admin + ".pem", self.cluster.admin + "-key.pem")]
+        result = run(["node", os.path.join(SOURCE, "client.js"), self.nodes[0].address.replace("127.0.0.1", "localhost"), PROTOS, *files,
+                      os.path.join(INSTALLED, "node_modules")], seconds=60)
+        self.assert_exit(1, result, "ERR_TLS_CERT_ALTNAME_INVALID")
+
     def test_python(self):
         files = [self.cluster.authority.path(name) for name in ("ca.pem", self.cluster.admin + ".pem", self.cluster.admin + "-key.pem")]
         for node in self.nodes:

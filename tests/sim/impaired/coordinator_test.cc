@@ -87,6 +87,24 @@ TEST(ImpairedCoordinator, CallsGetPastAFirstReplicaThatCannotStoreTheNewestLayou
   }
 }
 
+TEST(ImpairedCoordinator, ASlowReplicaIsPreferredToOneThatCannotStoreALayout) {
+  HangScene scene(3, ConflictRule::kLinearizable);
+  const View& view = *scene.cluster.core(0).layouts().view;
+  const ReplicaSet replicas = ReplicaSet::Of(view, *view.Keyspace(scene.kKeyspace), TokenOf(scene.kKey));
+  // The two nodes that are no replicas keep the first replica's round trips short.
+  const auto is_slow = [=](size_t node) { return replicas.SlotOf(NodeId{node + 1}) > 0; };
+  scene.cluster.delays = [=](size_t from, size_t to) {
+    return from != to && (is_slow(from) || is_slow(to)) ? Millis(50) : Micros{};
+  };
+  scene.cluster.node(scene.first).FillDisk(StoreHealth::Takes::kNothing);
+  const size_t second = replicas[1].value - 1;
+  ASSERT_EQ(scene.cluster.Change(second, LayoutChange::Create{{.name = "more", .n = 3}}), absl::OkStatus());
+  scene.cluster.Run(Seconds(5));
+  const PutCall put = {.keyspace = scene.kKeyspace, .key = scene.kKey, .value = "milk"};
+  EXPECT_EQ(scene.cluster.Ask(second, put).status, absl::OkStatus());
+  EXPECT_EQ(scene.cluster.core(second).consensus().decided, 1);
+}
+
 TEST(ImpairedCoordinator, IfAllNodesAreDistantTheFirstReplicaStays) {
   ImpairedScene scene(ConflictRule::kLinearizable);
   scene.cluster.delays = [](size_t from, size_t to) { return from == to ? Micros{} : Millis(100); };
