@@ -434,7 +434,7 @@ std::vector<std::string> CheckLocks(const Source& source) {
   const bool may = StartsWithAny(source.path, {"tests/", "client/examples/"}) ||
                    StartsWithAny(source.path, kWithPlainMutex);
   if (may || source.text.find("std::mutex") == std::string::npos) return {};
-  return {source.path + ": use absl::Mutex and ABSL_GUARDED_BY, which tests/sanitize checks"};
+  return {source.path + ": use absl::Mutex and ABSL_GUARDED_BY, which tests/includes checks"};
 }
 
 std::vector<std::string> CheckFirstLine(const Source& source) {
