@@ -17,15 +17,14 @@ target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)  # a program chooses its own standard, so the headers need no more
 # Older headers of Abseil include <ciso646>, which would give each program a #warning.
-block(PROPAGATE gyre_quiet_abseil)
+block()
   set(CMAKE_REQUIRED_LIBRARIES absl::status)
   set(CMAKE_REQUIRED_FLAGS -Werror=cpp)
   check_cxx_source_compiles("#include <absl/base/config.h>\nint main() {}" GYRE_ABSEIL_IS_QUIET)
-  if(NOT GYRE_ABSEIL_IS_QUIET)
-    set(gyre_quiet_abseil -Wno-cpp)
-  endif()
 endblock()
-target_compile_options(gyre_sdk INTERFACE ${gyre_quiet_abseil})
+if(NOT GYRE_ABSEIL_IS_QUIET)
+  target_compile_options(gyre_sdk INTERFACE -Wno-cpp)  # Debian allows no such option in a pkg-config file
+endif()
 # The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
 set(GYRE_SOVERSION 0.8)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
@@ -57,7 +56,7 @@ Description: C++ client of the Gyre key-value store (needs C++20)
 Version: @PROJECT_VERSION@
 Requires: absl_status absl_statusor
 Libs: -L${libdir} -lgyre
-Cflags: -I${includedir} @gyre_quiet_abseil@
+Cflags: -I${includedir}
 ]])
 
 if(NOT GYRE_SHARED_FOLDERS)  # else it would need libraries that are not installed
