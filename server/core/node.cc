@@ -200,7 +200,7 @@ LaneSteps Node::steps() const {
           .older_copy = rolled_back(),
           .holds_data = replica_.state().holds_data(),
           .hands_over = mark().fence != 0 && !cleanup_.done() && !cleanup_.stuck(),
-          .forgot = acceptor_.forgot()};
+          .forgot = acceptor_.right().forgot()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
@@ -242,7 +242,7 @@ void Node::NoticeRefilled(const Turn& turn) {
     state.OnRangesRefilled(*std::move(spans));
   if (!exchange_.refill().complete() || !state.OnAllRangesCompared(turn)) return;
   turn.out.filled = true;
-  acceptor_.Filled(turn);
+  acceptor_.right().OnRefillComplete(turn);
   heartbeats_.OnRefillComplete(turn);
 }
 

@@ -83,7 +83,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                      waiting_pages_.Add(std::move(input));
                      return GivePages(turn);
                    }
-                   if (!acceptor_.Shows(turn, page))
+                   if (!acceptor_.right().CanServe(turn, page))
                      return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
                    // The acceptor needs to know when the read began, and this node's own messages carry no
                    // time.

@@ -27,9 +27,9 @@ TEST(RebalanceEnding, IsNotHeldUpByANodeThatVotesInSomeRanges) {
   cluster.node(voter).Push(NewLayouts{layouts});
   const RegisterAcceptor& acceptor = cluster.core(voter).acceptor();
   const std::string row_key = cluster.RowKeyOf("lock", "locks");
-  ASSERT_TRUE(cluster.RunUntil([&] { return acceptor.VotesOn(row_key); }));
-  ASSERT_TRUE(acceptor.forgot());
-  ASSERT_LT(acceptor.durable().reach, acceptor.Bar(row_key));
+  ASSERT_TRUE(cluster.RunUntil([&] { return acceptor.right().CanVoteOn(row_key); }));
+  ASSERT_TRUE(acceptor.right().forgot());
+  ASSERT_LT(acceptor.right().durable().reach, acceptor.Bar(row_key));
 
   cluster.BeginMove(cluster.WithMembers({0, 1, 2, 3, 4}));
   cluster.Start(absent);

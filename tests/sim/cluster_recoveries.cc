@@ -65,7 +65,7 @@ void Cluster::BeginTroubles() {
   // A node that lost its store as a newcomer, or was set back as one, has no vote when it joins again.
   stores_lost_ = static_cast<int>(std::ranges::count_if(Living(), [&](const SimNode* node) {
     const bool was_set_back = ever_damaged_.contains(IndexOf(node->id())) && node->alive() &&
-                              node->lane().node().acceptor().forgot();
+                              node->lane().node().acceptor().right().forgot();
     return view().ring.IndexOf(node->id()) < 0 && (node->stores_lost() > 0 || was_set_back);
   }));
   registers_n_min_ = KeyspaceSpec::kReplicasMax;

@@ -5,7 +5,6 @@
 #include <cassert>
 #include <utility>
 
-#include "storage/format/bytes.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -16,10 +15,7 @@ size_t BytesOfPromise(const std::string& row_key) { return 64 + row_key.size(); 
 }  // namespace
 
 RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored)
-    : replica_(replica), state_(std::move(stored)), floor_(state_.reach), reach_at_start_(state_.reach) {
-  if (replica.refilling()) state_.forgot = true;
-  durable_ = state_;
-}
+    : replica_(replica), right_(replica, std::move(stored)), floor_(right_.durable().reach) {}
 
 absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& asked) const {
   RowKeyParts parts;
@@ -33,24 +29,12 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   return absl::StatusCode::kOk;
 }
 
-bool RegisterAcceptor::VotesOn(std::string_view row_key) const {
-  if (!replica_.cuts().known) return false;
-  if (replica_.state().AwaitsRefill(row_key)) return false;
-  return (!forgot() && !durable_.forgot) || caught_up_.Contain(row_key);
-}
-
-bool RegisterAcceptor::Shows(const Turn& turn, const peer::FetchPage& page) const {
-  if (!forgot() || caught_up_.Cover(page.after, page.end)) return true;
-  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(ByteReader(page.after).Fixed32());
-  return keyspace == nullptr || !keyspace->linearizable();
-}
-
 void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
   if (const absl::StatusCode code = Check(turn, asked); code != absl::StatusCode::kOk) {
     return turn.Send(input.from, input.message.op, peer::Vote::Of(code));
   }
-  if (asked.record == nullptr && !VotesOn(asked.row_key))
+  if (asked.record == nullptr && !right_.CanVoteOn(asked.row_key))
     return turn.Send(input.from, input.message.op, peer::Vote{.result = peer::VoteResult::kAbstains});
   const RowTable::Entry* const row = replica_.rows().Find(asked.row_key);
   if (row == nullptr) {
@@ -81,11 +65,7 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   const absl::Status& room = asked.room == peer::Room::kPuts ? disk.room() : disk.room_for_deletes();
   if (absl::IsResourceExhausted(room)) return answer({.result = peer::VoteResult::kNoRoom});
   if (!replica_.disk().health().ok()) return answer(peer::Vote::Of(replica_.disk().health().code()));
-  if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
-    state_.reach = std::max(state_.reach, asked.ballot + kLease);
-    Persist(turn);
-  }
-  if (asked.ballot > durable_.reach) {
+  if (!right_.ExtendReachTo(turn, asked.ballot)) {
     if (waiting_.size() >= kWaitingMax) return answer({.result = peer::VoteResult::kBusy});
     return waiting_.push_back(std::move(input));
   }
@@ -98,7 +78,7 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
   const uint64_t ballot = BallotOf(asked.record);
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   const bool below_cut = ballot <= replica_.watermarks().timestamp_floor();
-  const bool has_vote = VotesOn(asked.row_key);
+  const bool has_vote = right_.CanVoteOn(asked.row_key);
   if (!has_vote || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
               peer::Vote{.result = has_vote ? peer::VoteResult::kOutbid : peer::VoteResult::kAbstains,
@@ -132,9 +112,9 @@ uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
 
 void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
   // A promise only rises. It is not written down, so a restart must be able to cover it by the reach on disk.
-  assert(ballot > Promised(row_key) && ballot <= durable_.reach);
+  assert(ballot > Promised(row_key) && ballot <= right_.durable().reach);
   if (promise_bytes_ > kPromiseBytesMax) {  // as at a start
-    floor_ = std::max(floor_, durable_.reach);
+    floor_ = std::max(floor_, right_.durable().reach);
     promises_.clear();
     promise_bytes_ = 0;
   }
@@ -152,7 +132,7 @@ std::vector<uint32_t> RegisterAcceptor::Contested(const PageRequest& request,
   for (uint32_t place = 0; place < rows.size(); ++place) {
     const Row& row = rows[place];
     const Micros ended = promise_ended_[std::hash<std::string>()(row.row_key) % promise_ended_.size()];
-    if (!VotesOn(row.row_key) || ended >= request.arrived ||
+    if (!right_.CanVoteOn(row.row_key) || ended >= request.arrived ||
         Promised(row.row_key) > std::max(BallotOf(row.record), request.cut))
       places.push_back(place);
   }
@@ -168,8 +148,7 @@ std::vector<FromPeer> RegisterAcceptor::Committed(const Turn& turn, const gyre::
     promises_.erase(promise);
   }
   if (!batch.voter) return {};
-  if (batch.status.ok()) durable_ = *batch.voter;
-  if (*batch.voter == state_) on_its_way_ = false;
+  right_.OnSaveEnded(*batch.voter, batch.status.ok());
   return std::exchange(waiting_, {});
 }
 
@@ -179,45 +158,17 @@ void RegisterAcceptor::Tidy(const Turn& turn) {
     EndPromise(turn, promise.first);
     return true;
   });
-  if (!on_its_way_ && state_ != durable_ && replica_.disk().health().ok()) Persist(turn);
-}
-
-bool RegisterAcceptor::Heard(const Turn& turn, NodeId member, const peer::Reach& said) {
-  const bool older =
-      !forgot() && said.of_you > reach_at_start_ && said.of_you < first_raised_to_.value_or(UINT64_MAX);
-  const auto heard = state_.heard.find(member.value);
-  const bool news = said.reach > (heard == state_.heard.end() ? 0 : heard->second);
-  if (older) state_.forgot = durable_.forgot = true;
-  if (news) state_.heard[member.value] = said.reach;
-  if (older || news) Persist(turn);
-  return older;
+  right_.RetryFailedSave(turn);
 }
 
 void RegisterAcceptor::CaughtUp(const Turn& turn, uint64_t floor) {
   floor_ = std::max(floor_, floor);
-  state_.reach = std::max(state_.reach, floor);
-  if (std::exchange(state_.forgot, false)) first_raised_to_ = 0;  // the members know of its lost store
-  if (replica_.refilling()) {
-    durable_.forgot = false;  // there are no registers, and a start would ask again
-  } else {
-    Persist(turn);
-  }
+  right_.OnCaughtUp(turn, floor);
 }
 
 void RegisterAcceptor::CaughtUpIn(KeySpans ranges, uint64_t floor) {
-  caught_up_ = std::move(ranges);
   floor_ = std::max(floor_, floor);
-}
-
-void RegisterAcceptor::Filled(const Turn& turn) {
-  if (forgot()) Persist(turn);
-}
-
-void RegisterAcceptor::Persist(const Turn& turn) {
-  if (!first_raised_to_ && state_.reach > reach_at_start_) first_raised_to_ = state_.reach;
-  std::erase_if(state_.heard, [&](const auto& each) { return !turn.layouts.HasMember(NodeId{each.first}); });
-  on_its_way_ = true;
-  turn.out.voter = state_;
+  right_.OnCaughtUpIn(std::move(ranges));
 }
 
 }  // namespace gyre

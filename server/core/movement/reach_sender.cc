@@ -11,14 +11,14 @@ namespace gyre {
 
 bool ReachSender::TakeTurn(Micros now) {
   // After a long rest it is due at once, or a copy of the disk from any time of it would pass for the newest.
-  const bool has_leapt = acceptor_.durable().reach > neighbours_reach_ + CounterOfMillis(1500);
+  const bool has_leapt = right_.durable().reach > neighbours_reach_ + CounterOfMillis(1500);
   if (now < next_at_ && !has_leapt) return false;
   next_at_ = now + kEvery;
   return true;
 }
 
 void ReachSender::SendToSome(const Turn& turn, OpId question, const std::set<NodeId>& neighbours) {
-  const uint64_t reach = acceptor_.durable().reach;
+  const uint64_t reach = right_.durable().reach;
   const bool to_neighbours = std::exchange(neighbours_reach_, reach) != reach;
   const bool to_all = turn.now.steady >= members_at_ && std::exchange(members_reach_, reach) != reach;
   if (to_all && IsLarge(turn.view()->layout)) members_at_ = turn.now.steady + kAllMembersEvery;
@@ -33,12 +33,12 @@ void ReachSender::SendToSome(const Turn& turn, OpId question, const std::set<Nod
 }
 
 void ReachSender::SendTo(const Turn& turn, NodeId node, OpId question) {
-  const VoterState& durable = acceptor_.durable();
+  const VoterState& durable = right_.durable();
   const auto heard = durable.heard.find(node.value);
   turn.Send(node, 0,
             peer::Reach{.reach = durable.reach,
                         .of_you = heard == durable.heard.end() ? 0 : heard->second,
-                        .votes = acceptor_.votes(),
+                        .votes = right_.CanVoteEverywhere(),
                         .asks = question,
                         .answers = askers_[node].question});
 }

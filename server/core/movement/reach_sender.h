@@ -11,15 +11,15 @@
 #include <map>
 #include <set>
 
-#include "server/core/consensus/register_acceptor.h"
+#include "server/core/consensus/voting_right.h"
 
 namespace gyre {
 
 // `question` is always this node's open question, or 0. Not thread-safe.
 class ReachSender {
  public:
-  // `acceptor` must outlive this.
-  explicit ReachSender(const RegisterAcceptor& acceptor) : acceptor_(acceptor) {}
+  // `right` must outlive this.
+  explicit ReachSender(const VotingRight& right) : right_(right) {}
 
   // Returns true about once a second, when SendToSome is due.
   bool TakeTurn(Micros now);
@@ -40,7 +40,7 @@ class ReachSender {
     bool waits = false;  // It has asked since the last regular message. An answer may be lost, or change.
   };
 
-  const RegisterAcceptor& acceptor_;
+  const VotingRight& right_;
   std::map<NodeId, Asker> askers_;
   uint64_t neighbours_reach_ = 0;  // As last sent to them.
   uint64_t members_reach_ = 0;

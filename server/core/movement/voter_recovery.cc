@@ -50,7 +50,7 @@ void VoterRecovery::Plan(const Turn& turn) {
   comparisons_.clear();
   question_ = 0;
   closed_ = false;
-  if (!parts_.acceptor.forgot()) return PlanIncomingRanges(turn);
+  if (!parts_.acceptor.right().forgot()) return PlanIncomingRanges(turn);
   PlanLostRanges(turn);
   if (renewed) KeepAcceptedLosses(former, duties_);
 }
@@ -78,18 +78,18 @@ void VoterRecovery::PlanLostRanges(const Turn& turn) {
       duties_.push_back(
           {keyspace.id, range, std::move(others), replication.MeetingEvery(Replication::Need::kMajority)});
       duties_.back().loss_accepted = damage_accepted_ && duties_.back().others.empty();
-      duties_.back().votes = parts_.acceptor.VotesOn(RowKeyFloor(keyspace.id, range.end.value));
+      duties_.back().votes = parts_.acceptor.right().CanVoteOn(RowKeyFloor(keyspace.id, range.end.value));
     }
   }
 }
 
 bool VoterRecovery::synced() const {
-  if (parts_.acceptor.forgot()) return true;
-  return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.durable().reach >= floor_);
+  if (parts_.acceptor.right().forgot()) return true;
+  return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.right().durable().reach >= floor_);
 }
 
 void VoterRecovery::Tick(const Turn& turn) {
-  if (!parts_.acceptor.forgot()) damage_accepted_ = false;
+  if (!parts_.acceptor.right().forgot()) damage_accepted_ = false;
   if (!has_registers_) return FinishIfNothingWasLost(turn);
   if (stage_ != Stage::kDone && turn.now.steady >= advance_at_) Advance(turn);
   if (!sender_.TakeTurn(turn.now.steady)) return;
@@ -238,7 +238,7 @@ void VoterRecovery::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome
 
 void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
   if (!has_registers_ || !turn.layouts.HasMember(from)) return;
-  if (parts_.acceptor.Heard(turn, from, reach)) {
+  if (parts_.acceptor.right().OnReachHeard(turn, from, reach)) {
     parts_.proposer.StartOver(turn);
     Plan(turn);
   }
@@ -254,7 +254,7 @@ void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const
 
 // Without linearizable keyspaces there is nothing to forget, if no member knows a later layout.
 void VoterRecovery::FinishIfNothingWasLost(const Turn& turn) {
-  if (turn.view() == nullptr || !parts_.acceptor.forgot()) return;
+  if (turn.view() == nullptr || !parts_.acceptor.right().forgot()) return;
   const auto agrees = [&](const Member& member) {
     const auto heard = peer_epochs_.find(member.id);
     return member.id == turn.self || (heard != peer_epochs_.end() && heard->second == epoch_) ||

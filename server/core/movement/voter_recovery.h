@@ -54,7 +54,7 @@ class VoterRecovery final : public BackgroundJob {
   VoterRecovery(const Parts& parts, RequestRouter& router, bool damage_accepted)
       : parts_(parts),
         ids_(router.Register(*this, OpKind::kMovement)),
-        sender_(parts.acceptor),
+        sender_(parts.acceptor.right()),
         damage_accepted_(damage_accepted) {}
 
   void Tick(const Turn& turn) override;
@@ -73,7 +73,7 @@ class VoterRecovery final : public BackgroundJob {
   // Whether the old layout may retire, as far as votes go. A node that has lost its store is not awaited,
   // because it has no vote in either layout.
   bool synced() const;
-  bool abstains() const { return has_registers_ && !parts_.acceptor.votes(); }
+  bool abstains() const { return has_registers_ && !parts_.acceptor.right().CanVoteEverywhere(); }
   bool closed() const { return closed_; }
 
  private:

@@ -127,7 +127,8 @@ bool ServesWithout(CalmCluster& cluster, NodeId absent) {
     for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
       const std::string row_key = RowKeyFloor(keyspace.id, range.end.value);
       const bool serves = !core.replica().state().AwaitsRefill(row_key);
-      if (serves != should || (keyspace.linearizable() && core.acceptor().VotesOn(row_key) != should))
+      if (serves != should ||
+          (keyspace.linearizable() && core.acceptor().right().CanVoteOn(row_key) != should))
         return false;
     }
   }

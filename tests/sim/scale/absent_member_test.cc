@@ -37,7 +37,7 @@ struct AbsentMember : testing::Test {
     const KeyspaceSpec& keyspace = *core().layouts().view->Keyspace(name);
     Ranges ranges;
     for (size_t range = kNew + 1 - static_cast<size_t>(keyspace.n); range <= kNew; ++range) {
-      if (core().acceptor().VotesOn(RowKeyFloor(keyspace.id, TokenOf(KeyAt(range, kSize)).value)))
+      if (core().acceptor().right().CanVoteOn(RowKeyFloor(keyspace.id, TokenOf(KeyAt(range, kSize)).value)))
         ranges.push_back(range);
     }
     return ranges;
@@ -66,7 +66,7 @@ struct AbsentMember : testing::Test {
 TEST_F(AbsentMember, AStrangerHoldsUpNothing) {
   ReplaceDiskWithout(kStranger);
   EXPECT_FALSE(core().replica().refilling());
-  EXPECT_FALSE(core().acceptor().durable().forgot);
+  EXPECT_FALSE(core().acceptor().right().durable().forgot);
   cluster.ReplaceDisk(3);  // which catches up with the first new disk
   cluster.Run(Seconds(20));
   cluster.Kill(2);
@@ -92,7 +92,7 @@ TEST_F(AbsentMember, ANeighbourHoldsUpOnlyItsOwnRanges) {
   }
   cluster.Start(3);
   cluster.Start(kNeighbour);
-  EXPECT_TRUE(cluster.RunUntil([&] { return core().acceptor().votes(); }, Seconds(20)));
+  EXPECT_TRUE(cluster.RunUntil([&] { return core().acceptor().right().CanVoteEverywhere(); }, Seconds(20)));
   EXPECT_EQ(Get("locks", 2), "new");
 }
 
@@ -102,7 +102,11 @@ TEST_F(AbsentMember, ASecondNewDiskClosesNothingThatWasCaughtUp) {
   cluster.Run(Seconds(20));
   cluster.Start(kNeighbour);
   EXPECT_TRUE(cluster.RunUntil(
-      [&] { return core().acceptor().votes() && cluster.core(2).acceptor().votes(); }, Seconds(30)));
+      [&] {
+        return core().acceptor().right().CanVoteEverywhere() &&
+               cluster.core(2).acceptor().right().CanVoteEverywhere();
+      },
+      Seconds(30)));
   EXPECT_EQ(Get("locks", 2), "old");
 }
 
@@ -147,7 +151,7 @@ TEST_F(AbsentMember, NoVoteIsForGoodWhileALaterLayoutMayBeChosen) {
   ReplaceDiskWithout(kStranger);
   ASSERT_EQ(core().layouts().view->Keyspace("hidden"), nullptr);
   EXPECT_EQ(VotesIn("locks"), (Ranges{2, 3, 4}));
-  EXPECT_TRUE(core().acceptor().durable().forgot);
+  EXPECT_TRUE(core().acceptor().right().durable().forgot);
 }
 
 TEST_F(AbsentMember, HellosFromBeforeTheLossProveNothing) {
@@ -164,7 +168,7 @@ TEST_F(AbsentMember, HellosFromBeforeTheLossProveNothing) {
   for (const auto& [from, hello] : earlier) cluster.control(kNew).Receive(hello);
   cluster.Run(Seconds(5));
   EXPECT_EQ(core().layouts().witnesses, Witnesses::kReplicas);
-  EXPECT_TRUE(core().acceptor().forgot());
+  EXPECT_TRUE(core().acceptor().right().forgot());
 }
 
 TEST(AbsentMembers, ARebuildWaitsOnlyForNeighboursAndAMajority) {

@@ -1,0 +1,89 @@
+// The states of a voter, and the saving of its reach.
+#include "server/core/consensus/voting_right.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/format/bytes.h"
+
+namespace gyre {
+
+VotingRight::VotingRight(const Replica& replica, VoterState stored)
+    : replica_(replica), current_(std::move(stored)), reach_at_start_(current_.reach) {
+  if (replica.refilling()) current_.forgot = true;
+  durable_ = current_;
+}
+
+VotingRight::State VotingRight::state() const {
+  if (forgot()) return caught_up_.empty() ? State::kAbstaining : State::kInSomeRanges;
+  return durable_.forgot ? State::kSaving : State::kVoting;
+}
+
+bool VotingRight::CanVoteEverywhere() const {
+  return state() == State::kVoting && !replica_.refilling() && replica_.cuts().known;
+}
+
+bool VotingRight::CanVoteOn(std::string_view row_key) const {
+  if (!replica_.cuts().known || replica_.state().AwaitsRefill(row_key)) return false;
+  return state() == State::kVoting || caught_up_.Contain(row_key);
+}
+
+bool VotingRight::CanServe(const Turn& turn, const peer::FetchPage& page) const {
+  if (!forgot() || caught_up_.Cover(page.after, page.end)) return true;
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(ByteReader(page.after).Fixed32());
+  return keyspace == nullptr || !keyspace->linearizable();
+}
+
+bool VotingRight::ExtendReachTo(const Turn& turn, uint64_t ballot) {
+  if (ballot + kLease / 2 > (is_saving_ ? current_ : durable_).reach) {
+    current_.reach = std::max(current_.reach, ballot + kLease);
+    Save(turn);
+  }
+  return ballot <= durable_.reach;
+}
+
+void VotingRight::OnSaveEnded(const VoterState& saved, bool ok) {
+  if (ok) durable_ = saved;
+  if (saved == current_) is_saving_ = false;
+}
+
+void VotingRight::RetryFailedSave(const Turn& turn) {
+  if (!is_saving_ && current_ != durable_ && replica_.disk().health().ok()) Save(turn);
+}
+
+bool VotingRight::OnReachHeard(const Turn& turn, NodeId member, const peer::Reach& said) {
+  const bool older =
+      !forgot() && said.of_you > reach_at_start_ && said.of_you < first_raised_to_.value_or(UINT64_MAX);
+  const auto heard = current_.heard.find(member.value);
+  const bool news = said.reach > (heard == current_.heard.end() ? 0 : heard->second);
+  // As if that were saved already, so that the next vote waits until the catch-up is saved.
+  if (older) current_.forgot = durable_.forgot = true;
+  if (news) current_.heard[member.value] = said.reach;
+  if (older || news) Save(turn);
+  return older;
+}
+
+void VotingRight::OnCaughtUp(const Turn& turn, uint64_t floor) {
+  current_.reach = std::max(current_.reach, floor);
+  // The members still report the reach of the lost store, which must not look like an older copy.
+  if (std::exchange(current_.forgot, false)) first_raised_to_ = 0;
+  if (replica_.refilling()) {
+    durable_.forgot = false;  // There are no registers, and a restart would find the mark of the refill.
+  } else {
+    Save(turn);
+  }
+}
+
+void VotingRight::OnRefillComplete(const Turn& turn) {
+  if (forgot()) Save(turn);
+}
+
+void VotingRight::Save(const Turn& turn) {
+  if (!first_raised_to_ && current_.reach > reach_at_start_) first_raised_to_ = current_.reach;
+  std::erase_if(current_.heard,
+                [&](const auto& each) { return !turn.layouts.HasMember(NodeId{each.first}); });
+  is_saving_ = true;
+  turn.out.voter = current_;
+}
+
+}  // namespace gyre
