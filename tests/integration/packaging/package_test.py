@@ -43,7 +43,7 @@ AROUND_THE_PIECES = """
 using Cart = std::set<std::string>;
 absl::StatusOr<Cart> Decode(std::string_view);
 std::string Encode(const Cart&);
-void Greet(const std::string&), SayOutOfStock(), Lead(uint64_t);
+void Greet(const std::string&), Lead(uint64_t);
 extern gyre::Client client;
 """
 USES = {
@@ -124,7 +124,7 @@ class Package(ClusterTest):
         self.assertEqual([link for link in links if not link.exists()], [])
 
     def test_the_pieces_of_the_guide_compile(self):
-        pieces = blocks(read("docs/using/client.md"), "cpp")[1:]
+        pieces = blocks(read("docs/using/client.md"), "cpp")[1:] + blocks(read("docs/using/application.md"), "cpp")
         self.assertGreater(len(pieces), 5)
         source = AROUND_THE_PIECES + "".join(f"absl::Status Piece{i}() {{\n{piece}return {{}};\n}}\n" for i, piece in enumerate(pieces))
         self.assert_exit(0, run(["g++", "-std=c++20", "-fsyntax-only", f"-I{self.prefix}/include", "-x", "c++", "-"], source.encode(),
