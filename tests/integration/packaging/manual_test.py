@@ -85,6 +85,12 @@ class Manual(GeneratedPages):
                     if anchor:
                         self.assertIn(anchor, anchors(target))
 
+    def test_users_and_operators_need_no_notes_in_source_folders(self):
+        pages = {"README.md", "docs/operations.md", *(page for page in manual() if page.startswith(("docs/using/", "docs/operating/")))}
+        for page in pages - {"docs/operating/performance.md"}:  # its methods stand beside the benchmarks
+            with self.subTest(page=page):
+                self.assertEqual(re.findall(rf"\]\([./]*((?:{'|'.join(FOLDERS)}|deploy|tests)/[^)]*\.md)", prose(page)), [])
+
     def test_files_that_are_named_exist(self):
         for page in PAGES:
             for path in re.findall(rf"`((?:{'|'.join(FOLDERS)}|deploy|docs|tests)/[a-z0-9_./-]+)[` ]", prose(page)):
