@@ -155,6 +155,11 @@ def shortcomings(world, history, options, wanted):
     short = [f"{KINDS[kind]} {world.done[kind]} of {count}" for kind, count in wanted.items() if world.done[kind] < count]
     if history.acknowledged < options.writes:
         short.append(f"{history.acknowledged} of {options.writes} acknowledged writes")
+    return short + faults_without_effect(world)
+
+
+def faults_without_effect(world):
+    short = []
     if world.facts["partitions that dropped nothing"]:
         short.append(f"{world.facts['partitions that dropped nothing']} partitions dropped no packet")
     if world.facts["journals recovered"] < world.done["cut"]:

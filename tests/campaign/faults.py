@@ -79,14 +79,18 @@ class World:
             yield lasting(chance.uniform(0.2, 1.0) * stretch)
             if self.ending:
                 return
-            if kind in OF_NETWORK:
-                yield from _OF_NETWORK[kind](self, chance)
-            else:
-                yield Until("a node without a fault", lambda: len(self.busy) < len(self.nodes), READY_SECONDS)
-                node = chance.choice([node for node in self.nodes if node not in self.busy])
-                self.busy.add(node)
-                yield from _OF_NODES[kind](self, node, chance)
-                self.busy.remove(node)
+            yield from self.strike(kind, chance, self.nodes)
+
+    def strike(self, kind, chance, targets):
+        """One fault, from its beginning to its end. Unless it is of the network, it strikes one of the nodes `targets`."""
+        if kind in OF_NETWORK:
+            yield from _OF_NETWORK[kind](self, chance)
+        else:
+            yield Until("a node without a fault", lambda: not self.busy.issuperset(targets), READY_SECONDS)
+            node = chance.choice([node for node in targets if node not in self.busy])
+            self.busy.add(node)
+            yield from _OF_NODES[kind](self, node, chance)
+            self.busy.remove(node)
 
     def begin(self, kind, what):
         self.done[kind] += 1

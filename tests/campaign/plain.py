@@ -29,6 +29,7 @@ from proto import kv_pb2, kv_pb2_grpc  # noqa: E402
 CLIENTS = os.path.join(os.path.dirname(GYRED), "tests/integration/plain_clients")
 KEYSPACES = ("default", "last-write-wins")
 KEYS = 20
+PAUSE_MS = 10  # the longest between two calls of a client
 FIRST_OFFSETS = (0, 1, -1, 0)  # seconds
 OFFSETS = (0, 1, -1, 2, -2, 60, -60)
 FAULTS = ("hang", "kill", "clock")
@@ -41,7 +42,7 @@ def call_node(node: Node, seed: int, stop: threading.Event) -> list[Call]:
     calls: list[Call] = []
     with open_channel(node.client_port) as channel:
         stub = kv_pb2_grpc.KvStub(channel)
-        while not stop.wait(chance.uniform(0, 0.01)):
+        while not stop.wait(chance.uniform(0, PAUSE_MS / 1000)):
             keyspace, key = chance.choice(KEYSPACES), f"key-{chance.randrange(KEYS)}"
             value = f"node-{node.index}-{len(calls)}" if chance.random() < 0.4 else None
             call = Call(f"{keyspace}/{key}", "put" if value else "get", "ok", time.monotonic(), 0, (value,) if value else ())
@@ -86,7 +87,8 @@ def strike(cluster: Cluster, clocks: list[WallClock], chance: random.Random, fau
 def play(options: argparse.Namespace, cluster: Cluster, clocks: list[WallClock], counts: collections.Counter[str]) -> list[Call]:
     chance = random.Random(options.seed)
     stop = threading.Event()
-    command = [*DIE_WITH_PARENT, CLIENTS, str(options.seed), str(KEYS), *(node.address for node in cluster.nodes)]
+    command = [*DIE_WITH_PARENT, CLIENTS, str(options.seed), str(KEYS), str(PAUSE_MS), ",".join(KEYSPACES),
+               *(node.address for node in cluster.nodes)]
     with (tempfile.TemporaryFile("w+") as lines, concurrent.futures.ThreadPoolExecutor(len(clocks)) as pool,
           subprocess.Popen(command, stdin=subprocess.PIPE, stdout=lines, env=ENVIRONMENT) as sdk):
         at_nodes = [pool.submit(call_node, node, chance.getrandbits(64), stop) for node in cluster.nodes]

@@ -1,11 +1,12 @@
-// The SDK's clients of plain.py. They put, delete and get without contexts, and with default options.
+// The SDK's clients of plain.py and soak.py. They put, delete and get without contexts, with default options.
 //
-// Usage: plain_clients SEED KEYS ENDPOINT...
-// It runs until its input is closed. For each call it prints a line with these fields, separated by tabs: the
-// keyspace and key, the kind, the outcome, the start and the end in seconds of the monotonic clock, and the
-// value of a put, or each value of a get and its dot.
+// Usage: plain_clients SEED KEYS PAUSE_MS KEYSPACE,... ENDPOINT...
+// Each client pauses for less than PAUSE_MS between calls. GYRE_CA, GYRE_CERT and GYRE_KEY name files for
+// TLS. It runs until its input is closed. For each call it prints a line with these fields, separated by
+// tabs: the keyspace and key, the kind, the outcome, the start and the end in seconds of the monotonic clock,
+// and the value of a put, or each value of a get and its dot.
 #include <absl/strings/str_format.h>
-#include <array>
+#include <absl/strings/str_split.h>
 #include <chrono>
 #include <cstdlib>
 #include <iostream>
@@ -22,7 +23,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::array<const char*, 2> kKeyspaces = {"default", "last-write-wins"};
 constexpr int kClients = 4;
 // A client avoids a node that has failed, and would miss its next faults. So it is replaced now and then.
 constexpr uint64_t kCallsOfOneClient = 2000;
@@ -31,9 +31,15 @@ double Seconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
+std::string Variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
 // Makes one call, and returns its line.
-std::string Call(gyre::Client& client, std::mt19937_64& random, uint64_t keys, const std::string& value) {
-  const std::string keyspace = kKeyspaces[random() % kKeyspaces.size()];
+std::string Call(gyre::Client& client, std::mt19937_64& random, const std::vector<std::string>& keyspaces,
+                 uint64_t keys, const std::string& value) {
+  const std::string& keyspace = keyspaces[random() % keyspaces.size()];
   const std::string key = "key-" + std::to_string(random() % keys);
   const uint64_t dice = random() % 10;
   const char* const kind = dice < 3 ? "put" : dice < 5 ? "delete" : "get";
@@ -59,12 +65,17 @@ std::string Call(gyre::Client& client, std::mt19937_64& random, uint64_t keys, c
 }  // namespace
 
 int main(int argc, char** argv) {
-  const uint64_t keys = argc < 4 ? 0 : std::strtoull(argv[2], nullptr, 10);
-  if (keys == 0) {
-    std::cerr << "usage: plain_clients SEED KEYS ENDPOINT...\n";
+  const uint64_t keys = argc < 6 ? 0 : std::strtoull(argv[2], nullptr, 10);
+  const uint64_t pause_ms = argc < 6 ? 0 : std::strtoull(argv[3], nullptr, 10);
+  if (keys == 0 || pause_ms == 0) {
+    std::cerr << "usage: plain_clients SEED KEYS PAUSE_MS KEYSPACE,... ENDPOINT...\n";
     return 2;
   }
-  const gyre::Options options = {.endpoints = std::vector<std::string>(argv + 3, argv + argc)};
+  const std::vector<std::string> keyspaces = absl::StrSplit(argv[4], ',');
+  gyre::Options options = {.endpoints = std::vector<std::string>(argv + 5, argv + argc)};
+  if (!Variable("GYRE_CA").empty())
+    options.tls = {
+        .ca = Variable("GYRE_CA"), .certificate = Variable("GYRE_CERT"), .key = Variable("GYRE_KEY")};
   std::mt19937_64 seeds(std::strtoull(argv[1], nullptr, 10));
   std::mutex output;
   std::vector<std::jthread> workers;
@@ -75,8 +86,9 @@ int main(int argc, char** argv) {
       gyre::Client client = gyre::Client::Connect(options).value();
       for (uint64_t call = 1; !stop.stop_requested(); ++call) {
         if (call % kCallsOfOneClient == 0) client = gyre::Client::Connect(options).value();
-        gyre::bench::WaitUntilDue(std::chrono::steady_clock::now() + random() % 10 * 1ms);
-        const std::string line = Call(client, random, keys, absl::StrFormat("sdk-%d-%d", number, call));
+        gyre::bench::WaitUntilDue(std::chrono::steady_clock::now() + random() % pause_ms * 1ms);
+        const std::string line =
+            Call(client, random, keyspaces, keys, absl::StrFormat("sdk-%d-%d", number, call));
         const std::lock_guard lock(output);
         std::cout << line;
       }

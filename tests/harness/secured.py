@@ -72,14 +72,14 @@ class IntermediateAuthority(Authority):
 class SecuredCluster(Cluster):
     """Its nodes' own stubs, and `cli`, speak as an operator."""
 
-    def __init__(self, nodes=3, settings=None, permissions=(), authority=None):
-        super().__init__(nodes, settings)
+    def __init__(self, nodes=3, settings=None, permissions=(), authority=None, data_dirs=None, network=None):
+        super().__init__(nodes, settings, data_dirs, network=network)
         self.authority = authority or Authority()
         self.admin = self.authority.user("admin", "root")
         seeds = [node.peer_address for node in self.nodes]
         for node in self.nodes:
             node.id = self.identity_of(node)
-            self.authority.make("node", node.id, "127.0.0.1")
+            self.authority.make("node", node.id, node.host)
             node.credentials = self.authority.credentials(self.admin)
             security = {"ca": self.authority.path("ca.pem"), "certificate": self.certificate_of(node),
                         "key": self.key_of(node), "permissions": list(permissions)}

@@ -61,7 +61,7 @@ target_link_libraries(pause_clients PRIVATE gyre_client)
 gyre_cold(pause_clients)
 gyre_use_rpc_pch(pause_clients)
 
-# The clients of tests/campaign/plain.py.
+# The clients of tests/campaign/plain.py and soak.py.
 add_executable(plain_clients ../campaign/plain_clients.cc)
 target_link_libraries(plain_clients PRIVATE gyre_client)
 gyre_cold(plain_clients)
