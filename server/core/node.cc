@@ -36,7 +36,7 @@ Node::Node(Config config, ActorClock clock)
       replica_(config.limits, headroom_, std::move(clock), config.cuts,
                {config.filling, config.cuts, std::move(config.orphans)}),
       clock_(config.limits.drift_ms),
-      acceptor_(replica_, config.voter),
+      acceptor_(replica_, config.voter, config.first_op + 1),
       coordinator_(config_.limits, replica_, acceptor_, clock_.filter(), clock_.agreed(), restarts_,
                    config.first_op),
       exchange_(replica_, router_),

@@ -126,7 +126,11 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    heartbeats_.OnHeartbeat(turn, from, input.layout.fence, op, heartbeat);
                    voter_recovery_.OnHeartbeat(from, input.layout.epoch);
                  },
-                 [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
+                 [&](peer::Propose& asked) {
+                   const bool is_reserved = from != turn.self && !asked.is_read() &&
+                                            coordinator_.proposer().OnRivalProposal(turn, asked.row_key);
+                   acceptor_.Answer(turn, std::move(input), is_reserved);
+                 },
                  [&](peer::Vote& vote) {
                    coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
                  },

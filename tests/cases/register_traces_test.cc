@@ -266,12 +266,12 @@ TEST_F(RegisterTraces, TheCoordinatorRemembersWhatABusyRowForgets) {
 }
 
 TEST_F(RegisterTraces, TheOutcomeIsUnknownOnlyOnceAnAcceptHasLeft) {
+  CutOff(c);  // so that rounds are ordinary, and the read needs the one replica that has accepted
   hold = [](size_t, size_t, const Message&) { return true; };
   EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(a, PutOf("x")).status));
   hold = [](size_t, size_t, const Message& message) { return IsAccept(message); };
   EXPECT_TRUE(absl::IsUnknown(cluster.Ask(a, AddOf(1)).status));
   hold = nullptr;
-  CutOff(c);  // so that the read needs the one replica that has accepted
   EXPECT_EQ(Get(a), "1");
 }
 
@@ -279,6 +279,7 @@ TEST_F(RegisterTraces, AnAnswerOfAnotherKindIsNone) {
   hold = [](size_t, size_t, const Message& message) {
     return std::holds_alternative<peer::ForwardReply>(message.body);
   };
+  Put(a, "so that B forwards");
   PutLater(b, "x");
   cluster.Run(Millis(50));
   held.at(0).second.message.body = peer::ForwardReply{{.result = GetResult{}}};

@@ -433,8 +433,8 @@ std::vector<size_t> ScriptedCluster::ReplicasOf(const std::string& key, const st
   return replicas;
 }
 
-Record ScriptedCluster::OnDisk(size_t node, const std::string& key) {
-  const RecordBytes bytes = nodes_[node]->Durable(RowKeyOf(key));
+Record ScriptedCluster::OnDisk(size_t node, const std::string& key, const std::string& keyspace) {
+  const RecordBytes bytes = nodes_[node]->Durable(RowKeyOf(key, keyspace));
   return bytes ? *DecodeRecord(*bytes) : Record{};
 }
 

@@ -111,7 +111,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   std::string RowKeyOf(const std::string& key, const std::string& keyspace = "default") const;
   std::vector<size_t> ReplicasOf(const std::string& key, const std::string& keyspace = "default") const;
   // As on the node's disk; nothing of a row that is not there.
-  Record OnDisk(size_t node, const std::string& key);
+  Record OnDisk(size_t node, const std::string& key, const std::string& keyspace = "default");
   size_t RowsOnDisk(size_t node, Table table = Table::kRows);
   uint64_t HintsHeld() const;
   // The stable cut that all members held, as far as the node knows.

@@ -191,6 +191,10 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Removed(SimNode& node) override;
   void MayBeStopped(SimNode& node) override;
   void OlderCopy(SimNode& node) override;
+  void OfferSeen(const peer::Propose& offer) override {
+    world_.Add(Count::kOffers);
+    invariants_.OfferSeen(offer);
+  }
   void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) override {
     invariants_.RecordSeen(node, row_key, record);
     ledger_.RecordSeen(node, row_key, record);

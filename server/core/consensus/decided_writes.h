@@ -1,5 +1,7 @@
-// The writes that this node had decided lately. A busy row forgets one within milliseconds; a retry whose
-// answer was lost mostly comes back to the same coordinator, and is told from here.
+// The outcomes of the writes that this node has decided recently.
+//
+// A row lists only its last 64 writes, so a busy key forgets a write within milliseconds. But if the reply is
+// lost, the retry usually reaches the same coordinator, which can then answer it from this table.
 #pragma once
 
 #include <optional>
@@ -11,7 +13,7 @@
 
 namespace gyre {
 
-// Bounded: a later write takes the place of an earlier one, by chance.
+// The table has a fixed size, and a later write may take the place of an earlier one.
 class DecidedWrites {
  public:
   struct Write {

@@ -12,10 +12,19 @@ namespace {
 
 size_t BytesOfPromise(const std::string& row_key) { return 64 + row_key.size(); }
 
+void SendVote(const Turn& turn, const FromPeer& input, peer::Vote vote) {
+  const auto& asked = std::get<peer::Propose>(input.message.body);
+  if (asked.is_offer()) vote.refused_offer = asked.row_key;  // An offer that is stored gets a StoreReply.
+  turn.Send(input.from, input.message.op, std::move(vote));
+}
+
 }  // namespace
 
-RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored)
-    : replica_(replica), right_(replica, std::move(stored)), floor_(right_.durable().reach) {}
+RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored, uint64_t first_token)
+    : replica_(replica),
+      right_(replica, std::move(stored)),
+      tokens_(first_token),
+      floor_(right_.durable().reach) {}
 
 absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& asked) const {
   RowKeyParts parts;
@@ -23,25 +32,44 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
+  if (asked.is_offer() && BallotOf(asked.record) != asked.ballot) return absl::StatusCode::kInvalidArgument;
   if (!replica_.state().CanAcceptWrite(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
   // This node's own rounds succeed without its disk. If that hangs, their rows would fill the memory.
   if (asked.record != nullptr && replica_.disk_is_overloaded()) return absl::StatusCode::kResourceExhausted;
   return absl::StatusCode::kOk;
 }
 
-void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
+// An offer may wait for its row or for the reach, and the token may be revoked meanwhile.
+bool RegisterAcceptor::HasValidToken(FromPeer& input) {
+  auto& offer = std::get<peer::Propose>(input.message.body);
+  if (!tokens_.IsValid(input.from, offer.token)) return false;
+  return std::exchange(offer.has_waited, true) || tokens_.IsNewest(input.from, input.message.op);
+}
+
+// If the proposer's cut is behind, this node may have erased a row that is newer than the base.
+bool RegisterAcceptor::IsBaseCurrent(const peer::Propose& offer, const RecordBytes& row) const {
+  return BallotOf(row) <= offer.known && offer.cut >= replica_.cuts().forgotten;
+}
+
+void RegisterAcceptor::Answer(const Turn& turn, FromPeer input, bool is_reserved) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
+  const auto refuse = [&](peer::VoteResult result, uint64_t bar = 0) {
+    SendVote(turn, input, {.result = result, .ballot = bar});
+  };
+  if (asked.is_offer() && !HasValidToken(input)) return refuse(peer::VoteResult::kFailed);
   if (const absl::StatusCode code = Check(turn, asked); code != absl::StatusCode::kOk) {
     return turn.Send(input.from, input.message.op, peer::Vote::Of(code));
   }
-  if (asked.record == nullptr && !right_.CanVoteOn(asked.row_key))
-    return turn.Send(input.from, input.message.op, peer::Vote{.result = peer::VoteResult::kAbstains});
+  if (!asked.is_accept() && !right_.CanVoteOn(asked.row_key)) return refuse(peer::VoteResult::kAbstains);
+  if (is_reserved) return refuse(peer::VoteResult::kOutbid, Bar(asked.row_key));
   const RowTable::Entry* const row = replica_.rows().Find(asked.row_key);
   if (row == nullptr) {
     const std::string row_key = asked.row_key;
     return replica_.rows().Park(row_key, std::move(input), turn.out);
   }
-  if (asked.record != nullptr) return Accept(turn, std::move(input), row->latest);
+  if (asked.is_accept()) return Accept(turn, std::move(input), row->latest);
+  if (asked.is_offer() && !IsBaseCurrent(asked, row->latest))
+    return refuse(peer::VoteResult::kOutbid, BallotOf(row->latest));
   if (asked.ballot != 0) return Prepare(turn, std::move(input), row->latest);
 
   // The row may be a copy, which is as good as an accept only where that would not be refused. A promise that
@@ -57,7 +85,7 @@ void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
 // Strictly above: so no two proposers get a majority for one ballot, which names no node.
 void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordBytes& row) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
-  const auto answer = [&](peer::Vote vote) { turn.Send(input.from, input.message.op, std::move(vote)); };
+  const auto answer = [&](peer::Vote vote) { SendVote(turn, input, std::move(vote)); };
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   if (asked.ballot <= bar) return answer({.result = peer::VoteResult::kOutbid, .ballot = bar});
   // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
@@ -66,15 +94,19 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   if (absl::IsResourceExhausted(room)) return answer({.result = peer::VoteResult::kNoRoom});
   if (!replica_.disk().health().ok()) return answer(peer::Vote::Of(replica_.disk().health().code()));
   if (!right_.ExtendReachTo(turn, asked.ballot)) {
-    if (waiting_.size() >= kWaitingMax) return answer({.result = peer::VoteResult::kBusy});
+    if (waiting_.size() >= kWaitingMax || waiting_bytes_ >= kWaitingBytesMax)
+      return answer({.result = peer::VoteResult::kBusy});
+    waiting_bytes_ += asked.is_offer() ? asked.record->size() : 0;
     return waiting_.push_back(std::move(input));
   }
   Promise(asked.row_key, asked.ballot);
+  // Not through Accept, which may refuse a row and still keep it.
+  if (asked.is_offer()) return Store(turn, std::move(input));
   answer(Showing(asked, row));
 }
 
 void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordBytes& row) {
-  auto& asked = std::get<peer::Propose>(input.message.body);
+  const auto& asked = std::get<peer::Propose>(input.message.body);
   const uint64_t ballot = BallotOf(asked.record);
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   const bool below_cut = ballot <= replica_.watermarks().timestamp_floor();
@@ -86,6 +118,11 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
+  Store(turn, std::move(input));
+}
+
+void RegisterAcceptor::Store(const Turn& turn, FromPeer input) {
+  auto& asked = std::get<peer::Propose>(input.message.body);
   const uint64_t cut = replica_.row_cuts().ForRead(asked.row_key);
   input.message.body = peer::StoreRow{.row_key = std::move(asked.row_key),
                                       .record = std::move(asked.record),
@@ -149,6 +186,7 @@ std::vector<FromPeer> RegisterAcceptor::Committed(const Turn& turn, const gyre::
   }
   if (!batch.voter) return {};
   right_.OnSaveEnded(*batch.voter, batch.status.ok());
+  waiting_bytes_ = 0;
   return std::exchange(waiting_, {});
 }
 

@@ -6,9 +6,11 @@
 //   prepare   It promises to accept no lower ballot, and shows its latest row. The ballot must be above its
 //             last promise and above that row's ballot.
 //   accept    It stores the row and confirms, unless it has promised a higher ballot.
+//   offer     A prepare and an accept in one, with the further checks of short_round.h.
 //
-// Promises are kept only in memory. Each is covered by the reach on disk (voting_right.h). After a restart,
-// the node acts as if it had promised that reach for every key. Such a promise for all keys is its *floor*.
+// Promises are kept only in memory. None exceeds the *reach*, one ballot that is saved for all keys
+// (voting_right.h). After a restart, the node acts as if it had promised that reach for every key. Such a
+// promise for all keys is its *floor*.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -16,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/consensus/short_round.h"
 #include "server/core/consensus/voting_right.h"
 
 namespace gyre {
@@ -23,12 +26,14 @@ namespace gyre {
 // Not thread-safe.
 class RegisterAcceptor {
  public:
-  // `stored` is what the last run left on disk. `replica` must outlive this.
-  RegisterAcceptor(Replica& replica, VoterState stored);
+  // `stored` is what the last run left on disk, and `first_token` is above that run's tokens. `replica` must
+  // outlive this.
+  RegisterAcceptor(Replica& replica, VoterState stored, uint64_t first_token);
 
   // `input` holds a peer::Propose. The answer is a Vote, except that a stored row gets a StoreReply.
-  void Answer(const Turn& turn, FromPeer input);
-  // Returns the prepares that have waited for the batch to save a reach. The caller must step them again.
+  // If the key `is_reserved` for this node's own short round, the proposal is refused.
+  void Answer(const Turn& turn, FromPeer input, bool is_reserved);
+  // Returns the proposals that have waited for the batch to save a reach. The caller must step them again.
   std::vector<FromPeer> Committed(const Turn& turn, const gyre::Committed& batch);
   // Forgets the promises that the stable cut has passed. To be called about once a second.
   void Tidy(const Turn& turn);
@@ -39,6 +44,8 @@ class RegisterAcceptor {
   // The rows were just read for `request`. It may name too many, but never too few.
   std::vector<uint32_t> Contested(const PageRequest& request, const std::vector<Row>& rows) const;
 
+  ShortRoundTokens& tokens() { return tokens_; }
+  const ShortRoundTokens& tokens() const { return tokens_; }
   VotingRight& right() { return right_; }
   const VotingRight& right() const { return right_; }
   // This node has the rows of all its ranges again. No promise that it has forgotten, or that it inherits
@@ -50,10 +57,14 @@ class RegisterAcceptor {
  private:
   static constexpr size_t kPromiseBytesMax = 16 << 20;
   static constexpr size_t kWaitingMax = 16384;
+  static constexpr size_t kWaitingBytesMax = 64 << 20;
 
   absl::StatusCode Check(const Turn& turn, const peer::Propose& asked) const;
+  bool HasValidToken(FromPeer& input);
+  bool IsBaseCurrent(const peer::Propose& offer, const RecordBytes& row) const;
   void Prepare(const Turn& turn, FromPeer input, const RecordBytes& row);
   void Accept(const Turn& turn, FromPeer input, const RecordBytes& row);
+  void Store(const Turn& turn, FromPeer input);
   peer::Vote Showing(const peer::Propose& asked, const RecordBytes& row) const;
   uint64_t Promised(const std::string& row_key) const;
   void Promise(const std::string& row_key, uint64_t ballot);
@@ -61,6 +72,7 @@ class RegisterAcceptor {
 
   Replica& replica_;
   VotingRight right_;
+  ShortRoundTokens tokens_;
   uint64_t floor_;
   // By row key. A promise ends once the key's durable row has that ballot, or a higher one.
   absl::flat_hash_map<std::string, uint64_t> promises_;
@@ -68,7 +80,8 @@ class RegisterAcceptor {
   // A page is read on another thread, and a promise may end meanwhile. So this records when one last did, by
   // a hash of its key.
   std::vector<Micros> promise_ended_ = std::vector<Micros>(4096, Micros{-1});
-  std::vector<FromPeer> waiting_;  // Prepares whose ballot is above the reach on disk.
+  std::vector<FromPeer> waiting_;  // Prepares and offers whose ballot is above the reach on disk.
+  size_t waiting_bytes_ = 0;       // Of their rows.
 };
 
 }  // namespace gyre

@@ -1,5 +1,11 @@
-// What commands make of a register under one ballot. Pure: the same register, time and commands give the same
-// row and outcomes.
+// Applies the writes of one Paxos round to a key's register, and gives the outcome of each.
+//
+// A write may be retried, by its client or by a later round, but must take effect only once. So a register
+// lists its recent writes with their outcomes, and a listed write gets the same outcome again. The list is
+// short. Each write has a *stamp*, the time of its first attempt, and the register keeps the highest stamp
+// that it has dropped. That tells whether an unlisted write may have been applied. README.md has the rules.
+//
+// The same register, time and commands always give the same row and outcomes.
 #pragma once
 
 #include <cstdint>
@@ -33,10 +39,14 @@ struct RegisterCommand {
   bool may_create = true;     // its partition has room
   bool counts_as_delete = false;  // a put that may use the disk space that is kept for deletes
 
+  // This node is not the key's first replica, and returns the command if it meets another proposer.
+  bool yields = false;
+
   WriteId id;
   uint64_t stamp_ms = 0;  // the same on all attempts; 0: its client gives none
   bool retry = false;
-  uint64_t proposed_ms = 0;  // set: a row went out that remembers it with this stamp, and may be decided
+  // Nonzero once a row with this write may be stored somewhere. It is the write's stamp in that row.
+  uint64_t proposed_ms = 0;
   // The version that it last made in a draft, and when that expires. The row remembers only the version.
   uint64_t made_version = 0;
   uint64_t made_expires_ms = 0;

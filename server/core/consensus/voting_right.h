@@ -15,9 +15,9 @@
 //   kSaving          in those ranges, if any           kAbstaining
 //   kVoting          everywhere                        kVoting
 //
-//   kAbstaining ◀──▶ kInSomeRanges ──▶ kSaving ──▶ kVoting      The first state can also lead to kSaving. An
-//                                                               older copy of the disk goes back to the
-//                                                               start.
+//   kAbstaining ◀──▶ kInSomeRanges ──▶ kSaving ──▶ kVoting
+//
+// A node can skip kInSomeRanges. It returns to kAbstaining if its disk turns out to be an older copy.
 //
 // In any state, a node casts no vote in a range that it is still refilling, or before it knows which
 // timestamps the members have confirmed (Cuts::known).
@@ -83,7 +83,7 @@ class VotingRight {
   VoterState durable_;
   bool is_saving_ = false;  // `current_` is on its way to the disk.
   KeySpans caught_up_;
-  // This store has never had a reach between these two.
+  // A peer that reports a reach between these two proves that this store is an older copy.
   uint64_t reach_at_start_;
   std::optional<uint64_t> first_raised_to_;
 };

@@ -14,7 +14,6 @@
 #include <tuple>
 #include <utility>
 
-#include "ring/rendezvous.h"
 #include "server/core/layout/quorum.h"
 #include "server/core/layout/replica_set.h"
 #include "server/core/message/turn.h"
@@ -52,8 +51,7 @@ class Fanout {
     const auto rank = [&](int slot) {
       const NodeId node = replicas_[slot];
       const int kind = replicas_.hint_for(slot) ? 2 : node == turn.self ? 0 : 1;
-      return std::tuple(kind, turn.IsFar(node), turn.laggards.Has(node, turn.now.steady),
-                        PlaceAt(turn.now.steady, node));
+      return std::tuple(kind, turn.IsFar(node), turn.laggards.RankOf(node, turn.now.steady));
     };
     int next = -1;
     decltype(rank(0)) best;
@@ -148,13 +146,6 @@ class Fanout {
   const ReplicaSet& replicas() const { return replicas_; }
 
  private:
-  // Of replicas that would do equally well, all that is asked within a moment goes to the same one: so it
-  // makes one message, and one answer.
-  static uint64_t PlaceAt(Micros now, NodeId node) {
-    constexpr int64_t kMomentMicros = 10'000;
-    return PlaceInRound(node.value, static_cast<uint64_t>(now.value / kMomentMicros));
-  }
-
   bool Asked(int slot) const { return (asked_ >> slot & 1) != 0; }
   bool Waits(int slot) const { return Asked(slot) && !quorum_.Answered(slot); }
 

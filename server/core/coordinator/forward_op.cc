@@ -11,17 +11,6 @@
 namespace gyre {
 namespace {
 
-std::optional<ForwardOp::KeyCall> RegisterRetryOf(const GetCall& get) { return get; }
-
-// Without an id and a stamp, the register could not tell whether the first attempt was applied.
-template <typename Write>
-std::optional<ForwardOp::KeyCall> RegisterRetryOf(const Write& write) {
-  if (write.write_id.empty() || write.stamp_ms == 0) return std::nullopt;
-  Write retry = write;
-  retry.retry = true;
-  return retry;
-}
-
 // From when an ordinary write may be retried elsewhere, in the cluster's time. Only a client that sets limits
 // is known to do so.
 template <typename KeyCall>
@@ -38,6 +27,18 @@ uint64_t WhenClientRetries(const KeyCall& call, ConflictRule rule, bool orders_w
 
 }  // namespace
 
+// Without an id and a stamp, the register could not tell whether the first attempt was applied.
+std::optional<ForwardOp::KeyCall> ForwardOp::RegisterRetryOf(KeyCall call) {
+  const auto make_retry = [](auto& each) {
+    if constexpr (requires { each.retry; }) {
+      each.retry = true;
+      return !each.write_id.empty() && each.stamp_ms != 0;
+    }
+    return true;
+  };
+  return std::visit(make_retry, call) ? std::optional(std::move(call)) : std::nullopt;
+}
+
 void ForwardOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
                       Micros deadline) {
   assert(!origin.forwarded_by);
@@ -52,6 +53,7 @@ void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
   patience_ = SilentPeers::Patience(left);
   CheckLater(turn);
   const KeyspaceSpec& keyspace = *turn.view()->Keyspace(origin().keyspace);
+  is_linearizable_ = keyspace.linearizable();
   // The other node gets a shorter timeout, so that its more specific error arrives before this node gives up.
   const Micros timeout = {left.value - left.value / 10};
   std::visit(
@@ -75,6 +77,7 @@ void ForwardOp::OnForwardReply(const Turn& turn, NodeId from, CallResult&& resul
   if (from != to_) return;
   const bool malformed = result.status.ok() && is_get() != std::holds_alternative<GetResult>(result.result);
   if (malformed) return FailUnanswered(turn);
+  result.forwarded = is_linearizable_;
   Reply(turn, std::move(result));
   End();
 }

@@ -19,6 +19,8 @@ class ForwardOp final : public CallOp {
  public:
   // A get is forwarded only in a linearizable keyspace.
   using KeyCall = std::variant<PutCall, GetCall, DeleteCall>;
+  // The call as a retry in a linearizable keyspace, or nullopt if it must not be repeated.
+  static std::optional<KeyCall> RegisterRetryOf(KeyCall call);
   // REQUIRES: `origin.keyspace` is set.
   static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
                     Micros deadline);
@@ -44,6 +46,7 @@ class ForwardOp final : public CallOp {
   std::string keyspace_;
   std::string key_;
   size_t value_bytes_ = 0;
+  bool is_linearizable_ = false;
   Micros patience_;
   Micros check_at_;
   std::optional<KeyCall> retry_;  // Set if the call may fail over.

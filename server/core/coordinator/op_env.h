@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
+#include "server/core/base/latency.h"
 #include "server/core/base/step_filter.h"
 #include "server/core/consensus/register_proposer.h"
-#include "server/core/coordinator/latency.h"
 #include "server/core/coordinator/op_table.h"
 #include "server/core/coordinator/replace_gate.h"
 #include "server/core/coordinator/reply_sender.h"

@@ -22,6 +22,7 @@ struct Origin {
   OpId settles_for = 0;
   uint32_t place = 0;
   bool failed_over = false;  // It was first forwarded to a node that may still carry it out.
+  bool has_yielded = false;  // This node began to coordinate it, and met another proposer (register_op.h).
 
   // The region of the node that the client has asked. It decides which replicas count (ring/replication.h).
   // Empty if that node is no member, or the cluster has no regions.

@@ -154,8 +154,7 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
   absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, env.limits, env.proposer.NowMs(turn)});
   if (!command.ok()) return env.replies.Fail(turn, origin, command.status());
 
-  // The first replica that responds promptly coordinates, so two proposers compete only while nodes disagree
-  // on which one that is. The replicas in the keyspace's home region come first.
+  // The replicas in the keyspace's home region come first.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());
@@ -165,17 +164,21 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
         turn, origin,
         WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
   }
-  if (first != turn.self && !origin.forwarded_by)
-    return ForwardOp::Begin(turn, env, origin, first, std::move(call), deadline);
-
   std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
-  Request request = {std::move(call.keyspace), std::move(call.key), std::move(row_key), majority};
-  request.is_retry = command->retry;
-  if constexpr (!std::is_same_v<KeyCall, GetCall>) request.returns_value_found = call.tell_value_found;
+  if (first != turn.self && !origin.forwarded_by) {
+    command->yields = !origin.has_yielded && !origin.failed_over &&
+                      env.proposer.MayTakeOn(turn, replicas, row_key, *command);
+    if (!command->yields) return ForwardOp::Begin(turn, env, origin, first, std::move(call), deadline);
+  }
+
+  bool returns_value_found = false;
+  if constexpr (!std::is_same_v<KeyCall, GetCall>) returns_value_found = call.tell_value_found;
   if constexpr (std::is_same_v<KeyCall, PutCall>) {
     command->value = std::move(call.value);
-    command->may_create = call.beyond_partition_limit || !env.InFullPartition(request.row_key);
+    command->may_create = call.beyond_partition_limit || !env.InFullPartition(row_key);
   }
+  Request request = {std::move(call),     deadline,      std::move(row_key), majority,
+                     returns_value_found, command->retry};
   RegisterOp& op = env.ops.Add<RegisterOp>(env.ops.NewId(), deadline, env, origin, std::move(request));
   // A command may take several rounds, and its id prevents it from being applied twice.
   if (command->id.empty()) command->id = {turn.self.value, op.id()};
@@ -220,7 +223,32 @@ std::optional<size_t> RegisterOp::RowBytes() const {
   return row->latest == nullptr ? 0 : row->latest->size();
 }
 
+const std::string& RegisterOp::key() const {
+  return std::visit([](const auto& call) -> const std::string& { return call.key; }, request_.call);
+}
+
+// A write that may already be stored somewhere goes on as a retry. If its client has not made that possible,
+// it stays here, because only the command knows its id.
+void RegisterOp::Yield(const Turn& turn, RegisterCommand command) {
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(origin().keyspace);
+  const bool proposed = command.proposed_ms != 0;
+  std::optional<ForwardOp::KeyCall> call =
+      proposed ? ForwardOp::RegisterRetryOf(request_.call) : request_.call;
+  if (!call || keyspace == nullptr) {
+    command.yields = false;
+    return env().proposer.Submit(turn, id(), request_.row_key, std::move(command));
+  }
+  if (auto* const put = std::get_if<PutCall>(&*call)) put->value = std::move(command.value);
+  Origin again = origin();
+  again.has_yielded = true;
+  again.failed_over = proposed;
+  EndWithoutReply();
+  std::visit([&](auto& each) { Begin(turn, env(), again, *keyspace, std::move(each), request_.deadline); },
+             *call);
+}
+
 void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended& ended) {
+  if (ended.yielded) return Yield(turn, std::move(*ended.yielded));
   const Operation operation = origin().operation;
   const WriteOutcome& outcome = ended.outcome;
   CallResult reply = {.status = StatusOf(outcome, operation)};
@@ -232,22 +260,22 @@ void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended&
         request_.is_retry ? "; an earlier attempt may have taken effect" : "; nothing was changed";
     reply.status = ended.proposed ? OutcomeUnknown(why) : absl::Status(ended.status.code(), why + effect);
   } else if (operation == Operation::kGet) {
-    reply.result.emplace<GetResult>(ResultOfGet(*ended.state, origin().keyspace, request_.key)).now_ms =
+    reply.result.emplace<GetResult>(ResultOfGet(*ended.state, origin().keyspace, key())).now_ms =
         env().clock.checked() ? env().proposer.NowMs(turn) : 0;
   } else if (reply.status.ok()) {
     const bool is_delete = operation == Operation::kDelete;
-    reply.result = WriteResult{
-        .context = ContextOfVersion(is_delete ? 0 : outcome.version, origin().keyspace, request_.key),
-        .acks = ended.acks,
-        .is_delete = is_delete,
-        .was_absent = is_delete && outcome.sum == kDeletedNothing,
-        .version = outcome.version,
-        .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt,
-        .expires_ms = is_delete ? std::nullopt : ended.expires_ms};
+    reply.result =
+        WriteResult{.context = ContextOfVersion(is_delete ? 0 : outcome.version, origin().keyspace, key()),
+                    .acks = ended.acks,
+                    .is_delete = is_delete,
+                    .was_absent = is_delete && outcome.sum == kDeletedNothing,
+                    .version = outcome.version,
+                    .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt,
+                    .expires_ms = is_delete ? std::nullopt : ended.expires_ms};
   } else {
     reply.refusal = {outcome.version, FreshStamp(*ended.state, env().proposer.NowMs(turn))};
     if (request_.returns_value_found && outcome.kind == WriteOutcome::Kind::kNotSo)
-      reply.result = ResultOfGet(*ended.state, origin().keyspace, request_.key);
+      reply.result = ResultOfGet(*ended.state, origin().keyspace, key());
   }
   if (absl::IsUnavailable(reply.status))
     reply.status = WithAcks(std::move(reply.status), {0, request_.majority});
@@ -262,8 +290,8 @@ void RegisterOp::OnAlarm(const Turn& turn) {
 }
 
 void RegisterOp::Describe(SlowCall& slow) const {
-  slow.keyspace = request_.keyspace;
-  slow.key = request_.key;
+  slow.keyspace = std::visit([](const auto& call) { return call.keyspace; }, request_.call);
+  slow.key = key();
 }
 
 }  // namespace gyre

@@ -1,5 +1,10 @@
 // A get, put or delete in a linearizable keyspace. It turns the call into a command for the Paxos proposer
 // (consensus/register_proposer.h), and the command's outcome into the reply.
+//
+// Any replica could coordinate safely, but two proposers of one key would outbid each other. So calls are
+// forwarded to the key's first responsive replica, with one exception. Where rounds are short, a replica
+// coordinates its own clients' calls for keys that no other node is writing. That saves a hop, and keeps a
+// client's batch together. If it then meets another proposer, it *yields*, and forwards the call after all.
 #pragma once
 
 #include <memory>
@@ -7,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "server/core/coordinator/forward_op.h"
 #include "server/core/coordinator/op_env.h"
 
 namespace gyre {
@@ -22,10 +28,9 @@ class RegisterOp final : public CallOp {
   static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, const KeyspaceSpec& keyspace,
                     KeyCall call, Micros deadline);
 
-  // The parts of the call that the reply needs.
   struct Request {
-    std::string keyspace;
-    std::string key;
+    ForwardOp::KeyCall call;  // Without its value, which is in the command.
+    Micros deadline;
     std::string row_key;
     int majority = 0;
     bool returns_value_found = false;  // if its condition fails
@@ -48,11 +53,13 @@ class RegisterOp final : public CallOp {
 
  private:
   void Start(const Turn& turn, RegisterCommand command);
+  void Yield(const Turn& turn, RegisterCommand command);
+  const std::string& key() const;
   void Reserve(const Turn& turn);
   // The size of this node's row, or nullopt if that is not in memory.
   std::optional<size_t> RowBytes() const;
 
-  const Request request_;
+  Request request_;
   HeldBytes reservation_;
   std::unique_ptr<RegisterCommand> at_gate_;
 };

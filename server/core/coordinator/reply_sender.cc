@@ -35,9 +35,8 @@ void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& resu
   if (origin.settles_for != 0)
     return settled_.push_back({origin.settles_for, origin.place, std::move(result)});
   if (LeavesFirstAttemptOpen(origin, result)) {
-    result = {.status =
-                  OutcomeUnknown("the key's first replica did not answer, and a second attempt failed (" +
-                                 std::string(result.status.message()) + ")")};
+    result = {.status = OutcomeUnknown("the first attempt was not confirmed, and a second attempt failed (" +
+                                       std::string(result.status.message()) + ")")};
   }
   result.layout_epoch = turn.view() ? turn.view()->layout.epoch : 0;
   if (limits_.slow.value > 0 && origin.arrived.value > 0 &&

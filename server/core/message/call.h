@@ -200,7 +200,8 @@ struct CallResult {
   std::variant<std::monostate, WriteResult, GetResult, ScanResult, ChangesResult> result;
   uint64_t layout_epoch = 0;
   std::optional<KeyRefusal> refusal = {};
-  RequestId slow = {};  // its name in the slow log; op 0: it is not there
+  RequestId slow = {};     // its name in the slow log; op 0: it is not there
+  bool forwarded = false;  // This node has passed a linearizable call on to another.
 };
 
 }  // namespace gyre

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
+#include <utility>
 
+#include "ring/rendezvous.h"
 #include "ring/token.h"
 #include "server/core/base/time.h"
 
@@ -16,6 +18,12 @@ class Laggards {
   bool Has(NodeId node, Micros now) const {
     const auto found = until_.find(node);
     return found != until_.end() && now < found->second;
+  }
+  // Of replicas that would do equally well, a read asks the one with the lowest rank. All reads within a
+  // moment choose the same one, so that they share a message and an answer.
+  std::pair<bool, uint64_t> RankOf(NodeId node, Micros now) const {
+    constexpr int64_t kMomentMicros = 10'000;
+    return {Has(node, now), PlaceInRound(node.value, static_cast<uint64_t>(now.value / kMomentMicros))};
   }
 
  private:

@@ -255,13 +255,22 @@ struct Heartbeat {
 
 // The part of the space budget that a round needs.
 enum class Room : uint8_t { kDeletes = 1, kPuts = 2 };
-// Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
+// A question of Paxos (consensus/register_acceptor.h). With a ballot it is a prepare, and with a record an
+// accept. With both and a token, it is the offer of a short round. Otherwise it is a read.
 struct Propose {
+  bool is_read() const { return ballot == 0 && record == nullptr; }
+  bool is_offer() const { return token != 0; }
+  bool is_accept() const { return record != nullptr && !is_offer(); }
+
   std::string row_key;
   uint64_t ballot = 0;
   uint64_t known = 0;  // the sender has the row of this ballot
   RecordBytes record;
   Room room = Room::kPuts;
+  // Only for an offer, whose base is `known` (consensus/short_round.h).
+  uint64_t token = 0;
+  uint64_t cut = 0;
+  bool has_waited = false;  // The receiver has seen this very message before. It is never sent.
 };
 enum class VoteResult : uint8_t {
   kGranted,
@@ -286,14 +295,16 @@ struct Vote {
   uint64_t cut = 0;     // nothing above this was collected
   bool counts = false;  // of a read: it is as good as accepted
   absl::StatusCode error = absl::StatusCode::kUnknown;  // with kFailed
+  std::string refused_offer = {};  // The row key, if this refuses an offer. The voter then lacks that row.
 };
 // What a node says of its vote (movement/voter_recovery.h).
 struct Reach {
   uint64_t reach = 0;   // no promise of it is above this
   uint64_t of_you = 0;  // the highest that it heard of the receiver
   bool votes = false;
-  OpId asks = 0;     // set: it catches up
-  OpId answers = 0;  // it says this after that question of the receiver
+  OpId asks = 0;       // set: it catches up
+  OpId answers = 0;    // it says this after that question of the receiver
+  uint64_t token = 0;  // For the receiver's short rounds. 0 if the sender takes no part in them.
 };
 
 }  // namespace peer

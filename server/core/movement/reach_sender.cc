@@ -40,7 +40,8 @@ void ReachSender::SendTo(const Turn& turn, NodeId node, OpId question) {
                         .of_you = heard == durable.heard.end() ? 0 : heard->second,
                         .votes = right_.CanVoteEverywhere(),
                         .asks = question,
-                        .answers = askers_[node].question});
+                        .answers = askers_[node].question,
+                        .token = tokens_.IssueTo(node)});
 }
 
 bool ReachSender::OnQuestion(NodeId from, OpId its_question) {

@@ -2,7 +2,7 @@
 //
 // Peers keep the highest reach that they have heard. It shows a node that its disk is an older copy, and
 // gives a node that has lost its store a floor for its promises. The same message carries the questions and
-// answers of voter_recovery.h.
+// answers of voter_recovery.h, and the token of consensus/short_round.h.
 //
 // Each receiver writes a new reach to its disk, and under load there is one every second. So in a large
 // cluster only neighbours (layout/neighbours.h) hear each one, and the other members one in ten seconds.
@@ -11,15 +11,15 @@
 #include <map>
 #include <set>
 
-#include "server/core/consensus/voting_right.h"
+#include "server/core/consensus/register_acceptor.h"
 
 namespace gyre {
 
 // `question` is always this node's open question, or 0. Not thread-safe.
 class ReachSender {
  public:
-  // `right` must outlive this.
-  explicit ReachSender(const VotingRight& right) : right_(right) {}
+  // `acceptor` must outlive this.
+  explicit ReachSender(RegisterAcceptor& acceptor) : right_(acceptor.right()), tokens_(acceptor.tokens()) {}
 
   // Returns true about once a second, when SendToSome is due.
   bool TakeTurn(Micros now);
@@ -29,7 +29,11 @@ class ReachSender {
 
   // A peer's message with its question, which may be 0. Returns true if the question is new.
   bool OnQuestion(NodeId from, OpId its_question);
-  void OnPeerLost(NodeId node) { askers_.erase(node); }
+  // The peer may have restarted, and then numbers its rounds anew.
+  void OnPeerLost(NodeId node) {
+    askers_.erase(node);
+    tokens_.Revoke(node);
+  }
 
  private:
   static constexpr Micros kEvery = Seconds(1);
@@ -41,6 +45,7 @@ class ReachSender {
   };
 
   const VotingRight& right_;
+  ShortRoundTokens& tokens_;
   std::map<NodeId, Asker> askers_;
   uint64_t neighbours_reach_ = 0;  // As last sent to them.
   uint64_t members_reach_ = 0;

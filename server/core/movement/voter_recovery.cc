@@ -242,6 +242,7 @@ void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const
     parts_.proposer.StartOver(turn);
     Plan(turn);
   }
+  parts_.acceptor.tokens().OnReceived(from, reach.token);
   const bool knows_layout = epoch >= answers_since_ && epoch <= epoch_;
   if (question_ != 0 && reach.answers == question_ && knows_layout && turn.Up(from)) {
     if (answers_.insert_or_assign(from, reach).second) advance_at_ = {};
@@ -249,6 +250,7 @@ void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const
   }
   if (!sender_.OnQuestion(from, reach.asks)) return;
   if (!reach.votes) parts_.proposer.StartOver(turn);
+  if (!reach.votes) parts_.acceptor.tokens().Revoke(from);
   sender_.SendTo(turn, from, question_);
 }
 

@@ -12,8 +12,9 @@
 //                 the answers (reach_sender.h) becomes the floor of its promises, and it votes.
 //
 // Suppose that B has promised a ballot to the proposer A, and then loses its store. A must not count that
-// promise any more, so it restarts its Paxos rounds when B's question arrives. B therefore needs an answer
-// from every possible proposer, its *witnesses*: all members, or in a large cluster its neighbours.
+// promise any more, so it restarts its Paxos rounds when B's question arrives, and revokes B's token for
+// short rounds. B therefore needs an answer from every possible proposer, its *witnesses*: all members, or in
+// a large cluster its neighbours.
 //
 // While a witness is down or in another region, B goes through the stages *by range*. It votes in each range
 // whose replicas have all answered, until the ring or the keyspaces change. Then it starts over, because its
@@ -54,7 +55,7 @@ class VoterRecovery final : public BackgroundJob {
   VoterRecovery(const Parts& parts, RequestRouter& router, bool damage_accepted)
       : parts_(parts),
         ids_(router.Register(*this, OpKind::kMovement)),
-        sender_(parts.acceptor.right()),
+        sender_(parts.acceptor),
         damage_accepted_(damage_accepted) {}
 
   void Tick(const Turn& turn) override;

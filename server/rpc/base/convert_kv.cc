@@ -460,6 +460,7 @@ void FromAcks(const Acks& acks, v1::Acknowledgements& wire) {
 void FromResult(CallResult&& result, v1::SessionReply& reply) {
   const uint64_t epoch = result.layout_epoch;
   if (result.slow.op != 0) reply.set_slow_request(ToString(result.slow));
+  reply.set_forwarded(result.forwarded);
   if (!result.status.ok()) {
     reply.set_code(static_cast<uint32_t>(result.status.code()));
     reply.set_message(std::string(result.status.message()));

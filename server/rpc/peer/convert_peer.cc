@@ -281,30 +281,41 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
            .round_trip = Millis(state.round_trip_ms())}};
       return message;
     }
-    case v1::PeerMessage::kPropose: {
-      v1::Propose& asked = *from.mutable_propose();
+    case v1::PeerMessage::kPropose:
+    case v1::PeerMessage::kOffer: {
+      v1::Propose& asked =
+          from.has_offer() ? *from.mutable_offer()->mutable_proposal() : *from.mutable_propose();
+      if (from.has_offer() && (from.offer().token() == 0 || asked.ballot() == 0 || asked.record().empty()))
+        return Refused("an offer lacks its token, its ballot or its record");
       if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
         return Refused("a proposal has no row key, or a ballot out of range");
       message.body =
-          peer::Propose{std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
+          peer::Propose{std::move(*asked.mutable_row_key()),
+                        asked.ballot(),
+                        asked.known(),
                         ToRecord(std::move(*asked.mutable_record())),
                         asked.room() == static_cast<uint32_t>(peer::Room::kDeletes) ? peer::Room::kDeletes
-                                                                                    : peer::Room::kPuts};
+                                                                                    : peer::Room::kPuts,
+                        from.offer().token(),
+                        from.offer().cut()};
       return message;
     }
     case v1::PeerMessage::kVote: {
       v1::Vote& vote = *from.mutable_vote();
+      if (!vote.refused_offer().empty() && !GoodRowKey(vote.refused_offer()))
+        return Refused("a vote refuses an offer for something that is no row key");
       const auto code = static_cast<absl::StatusCode>(vote.code());
-      message.body =
-          peer::Vote{VoteResultOf(code), vote.ballot(), ToRecord(std::move(*vote.mutable_record())),
-                     vote.cut(),         vote.counts(), code};
+      message.body = peer::Vote{
+          VoteResultOf(code), vote.ballot(), ToRecord(std::move(*vote.mutable_record())), vote.cut(),
+          vote.counts(),      code,          std::move(*vote.mutable_refused_offer())};
       return message;
     }
     case v1::PeerMessage::kReach: {
       const v1::Reach& said = from.reach();
       if (std::max(said.reach(), said.of_you()) > kBallotMax)
         return Refused("a promise bound is out of range");
-      message.body = peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers()};
+      message.body =
+          peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers(), said.token()};
       return message;
     }
     case v1::PeerMessage::kCancelPoll:

@@ -100,7 +100,11 @@ struct ToWire {
   }
 
   void operator()(peer::Propose& from) const {
-    v1::Propose& asked = *to.mutable_propose();
+    if (from.is_offer()) {
+      to.mutable_offer()->set_token(from.token);
+      to.mutable_offer()->set_cut(from.cut);
+    }
+    v1::Propose& asked = from.is_offer() ? *to.mutable_offer()->mutable_proposal() : *to.mutable_propose();
     asked.set_row_key(std::move(from.row_key));
     asked.set_ballot(from.ballot);
     asked.set_known(from.known);
@@ -114,6 +118,7 @@ struct ToWire {
     if (from.record) vote.set_record(*from.record);
     vote.set_cut(from.cut);
     vote.set_counts(from.counts);
+    vote.set_refused_offer(std::move(from.refused_offer));
   }
   void operator()(peer::Reach& from) const {
     v1::Reach& said = *to.mutable_reach();
@@ -122,6 +127,7 @@ struct ToWire {
     said.set_votes(from.votes);
     said.set_asks(from.asks);
     said.set_answers(from.answers);
+    said.set_token(from.token);
   }
   void operator()(peer::Forward& from) const {
     v1::ForwardCall& call = *to.mutable_forward();
@@ -241,7 +247,7 @@ size_t WireBytes(const Message& message) {
     return kSmall + asked->row_key.size() + (asked->record ? asked->record->size() : 0);
   }
   if (const auto* vote = std::get_if<peer::Vote>(&message.body))
-    return kSmall + (vote->record ? vote->record->size() : 0);
+    return kSmall + vote->refused_offer.size() + (vote->record ? vote->record->size() : 0);
   if (const auto* reply = std::get_if<peer::ForwardReply>(&message.body)) {
     const auto* const get = std::get_if<GetResult>(&reply->result.result);
     if (get != nullptr && !get->values.empty()) return 2 * kSmall + get->values.front().value.size();

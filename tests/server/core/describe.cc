@@ -167,6 +167,9 @@ std::string Describe(const Message& message) {
                           std::to_string(reply.rows.size()) + " sent";
                  },
                  [](const peer::Propose& asked) {
+                   if (asked.is_offer())
+                     return "offer " + DescribeRowKey(asked.row_key) + " at " + std::to_string(asked.ballot) +
+                            " on " + std::to_string(asked.known);
                    if (asked.record)
                      return "accept " + DescribeRowKey(asked.row_key) + " at " +
                             std::to_string(BallotOf(asked.record));

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/rpc/peer/convert_peer.h"
+#include "storage/format/row_key.h"
 
 namespace gyre {
 namespace {
@@ -68,6 +69,24 @@ TEST(PeerBytes, OfEachVote) {
     const peer::Vote vote = {.result = result, .ballot = 3, .error = absl::StatusCode::kDataLoss};
     EXPECT_EQ(ExpectBytes(vote, hex).result, result);
   }
+}
+
+// Release 0.7 would ignore the token and the cut of a Propose, and store its row without any check.
+TEST(PeerBytes, OfAnOfferAreNotThoseOfAnAccept) {
+  const peer::Propose offer = {.row_key = MakeRowKey(1, 2, "k"),
+                               .ballot = kBallotStep,
+                               .known = 3,
+                               .record = EncodeRegister({}, kBallotStep),
+                               .token = 4,
+                               .cut = 5};
+  v1::PeerMessage wire;
+  FromMessage({7, offer}, wire);
+  ASSERT_EQ(wire.body_case(), v1::PeerMessage::kOffer);
+  const auto read = std::get<peer::Propose>(ToMessage(v1::PeerMessage(wire)).value().body);
+  EXPECT_EQ(std::tie(read.row_key, read.ballot, read.known, *read.record, read.token, read.cut),
+            std::tie(offer.row_key, offer.ballot, offer.known, *offer.record, offer.token, offer.cut));
+  wire.mutable_offer()->clear_token();
+  EXPECT_FALSE(ToMessage(std::move(wire)).ok());
 }
 
 }  // namespace

@@ -82,10 +82,20 @@ void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, c
   if (!is_new) return;
   const Register state = DecodeRegister(bytes)->value_or(Register{});
   for (const RememberedWrite& write : state.remembered) {
-    if (write.outcome.kind != WriteOutcome::Kind::kDone ||
-        write.outcome.version < FirstVersionOf(known->first.second))
-      continue;
-    proposed_[{row_key.substr(kRowKeyPrefixBytes), write.outcome.version}] = write;
+    if (write.outcome.kind != WriteOutcome::Kind::kDone) continue;
+    const std::pair made(row_key.substr(kRowKeyPrefixBytes), write.outcome.version);
+    if (made.second >= FirstVersionOf(known->first.second)) proposed_[made] = write;
+    // A round can build on an offer that a peer has accepted, but that has not reached its disk.
+    if (offered_.contains({made, write.id.high, write.id.low})) proposed_.try_emplace(made, write);
+  }
+}
+
+void Invariants::OfferSeen(const peer::Propose& offer) {
+  const Register state = DecodeRegister(offer.record)->value();
+  for (const RememberedWrite& write : state.remembered) {
+    if (write.outcome.version < FirstVersionOf(offer.ballot)) continue;
+    offered_.insert(
+        {{offer.row_key.substr(kRowKeyPrefixBytes), write.outcome.version}, write.id.high, write.id.low});
   }
 }
 

@@ -18,6 +18,7 @@ class Invariants {
   explicit Invariants(World& world) : world_(world) {}
 
   void RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& record);
+  void OfferSeen(const peer::Propose& offer);
   void RowDurable(const SimNode& node, const RowCommit& change);
   void TurnEnded(const SimNode& node);
 
@@ -66,6 +67,8 @@ class Invariants {
   World& world_;
   std::map<NodeId, Watermarks> watermarks_;  // after the last turn of each node
   std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
+  // The writes of offers, by key, version and id. Refused offers may share a version.
+  std::set<std::tuple<std::pair<std::string, uint64_t>, uint64_t, uint64_t>> offered_;
   std::map<std::pair<std::string, uint64_t>, RecordBytes> ballots_;
   std::map<Dot, Written> written_;                              // whatever was ever given this dot
   absl::flat_hash_map<std::string, std::vector<Dot>> dots_of_;  // by value

@@ -260,8 +260,9 @@ Now SimNode::Read() {
 void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   for (const Message& message : batch) {
     world_.Trace(name_, [&] { return "-> " + ToString(to).substr(12) + " " + Describe(message); });
-    if (const auto* asked = std::get_if<peer::Propose>(&message.body); asked != nullptr && asked->record) {
-      host_.RecordSeen(*this, asked->row_key, asked->record);
+    if (const auto* asked = std::get_if<peer::Propose>(&message.body)) {
+      if (asked->is_accept()) host_.RecordSeen(*this, asked->row_key, asked->record);
+      if (asked->is_offer()) host_.OfferSeen(*asked);
     }
     if (const auto* page = std::get_if<peer::StorePage>(&message.body)) {
       for (const Row& row : page->rows) host_.RecordSeen(*this, row.row_key, row.record);

@@ -28,6 +28,8 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
     virtual void LayoutWanted(SimNode& node, NodeId from) = 0;
     // This node made or passed on this record.
     virtual void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) = 0;
+    // The row of an offer is only a guess. It counts as a record once a peer stores it.
+    virtual void OfferSeen(const peer::Propose&) {}
     // Of rows and hints. `change.before` is what the disk had.
     virtual void RowDurable(SimNode& node, const RowCommit& change) = 0;
     virtual void TurnEnded(SimNode& node) = 0;
