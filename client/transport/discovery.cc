@@ -177,6 +177,11 @@ absl::Status Discovery::OnSources(PeerId peer, const std::string& region) {
 }
 
 // Without a layout, the call that met the trouble asks the next endpoint by itself.
+void Discovery::OnForwarded(const Request& request) {
+  const std::lock_guard lock(mutex_);
+  routes_.NoteForwarded(request, Clock::now());
+}
+
 void Discovery::OnTrouble(PeerId peer, int failures) {
   health().OnUnreachable(peer, failures, Clock::now());
   if (epoch_ != 0) Refresh(std::nullopt);
@@ -292,6 +297,7 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
   if (has_nodes && (replaced || !IsOutdated(topology))) unwanted = Follow(topology);
   if (topology.orders_writes() != keyspaces_->orders_writes())
     SetKeyspaces(keyspaces_->WithOrdersWrites(topology.orders_writes()));
+  routes_.NoteRelease(topology.orders_writes());
   absl::Status admitted = region_.Admits(origin, book_[peer].address);
   routes_.NoteAnswer(peer, admitted.ok());
   lock.unlock();

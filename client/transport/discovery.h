@@ -54,6 +54,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   absl::Status OnSources(PeerId peer, const std::string& region) override;
   std::string LayoutDigest() override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override;
+  void OnForwarded(const Request& request) override;
   void OnTrouble(PeerId peer, int failures) override;
   void OnStall(PeerId peer, TimePoint::duration silence) override;
   bool HasWorkingSession() override;

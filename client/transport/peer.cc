@@ -154,6 +154,9 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
     if (replies.notice() != v1::SessionReplies::NONE) host->OnTrouble(id_, 1);
     host->OnEpoch(id_, epoch);
+    for (const auto& [exchange, reply] : answered) {
+      if (reply->forwarded()) host->OnForwarded(exchange->request());
+    }
   }
   for (auto& [exchange, reply] : answered) exchange->Done(FromWire(*reply));
   if (shed.empty()) return;

@@ -40,6 +40,7 @@ class PeerHost {
   virtual absl::Status OnSources(PeerId peer, const std::string& region) = 0;
   virtual std::string LayoutDigest() = 0;  // of the topology that it routes by; empty: none
   virtual void OnEpoch(PeerId peer, uint64_t layout_epoch) = 0;
+  virtual void OnForwarded(const Request& request) = 0;   // as SessionReply.forwarded
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
   // It owed answers and gave none for so long.
   virtual void OnStall(PeerId peer, TimePoint::duration silence) = 0;

@@ -192,6 +192,42 @@ TEST_F(Choice, TheClustersOpinionOrdersTheNodesThatHaveNotFailedThisClient) {
   EXPECT_EQ(health.TakeChanges(now), (Changes{{kA, "down"}, {kB, "down"}, {kC, "failing"}}));
 }
 
+TEST_F(Choice, ALinearizableCallGoesToThePreferredReplicaOnlyWhereThatCoordinatesIt) {
+  book[kC].favour = UINT64_MAX;
+  const auto first_choice = [&](size_t in_flight = 0) {
+    return routes.ForCall(GetRequest{.keyspace = "locks", .key = "cart"}, {}, {}, now, in_flight,
+                          [](PeerId) { return Load(); });
+  };
+  EXPECT_EQ(first_choice(), kA) << "beside the previous release";
+  routes.NoteRelease(/*members_are_current=*/true);
+  EXPECT_EQ(first_choice(256), kC);
+  EXPECT_EQ(first_choice(257), kA);
+  routes.NoteForwarded(PutRequest{.keyspace = "locks", .key = "cart"}, now);
+  EXPECT_EQ(first_choice(), kA);
+  now += ForwardedKeys::kMemory;
+  EXPECT_EQ(first_choice(), kC);
+  topology.mutable_nodes(1)->set_state(v1::Node::DOWN);
+  Follow();
+  EXPECT_EQ(first_choice(), kA);
+}
+
+TEST_F(Choice, ManyGetsGoToThePreferredMemberEvenIfItIsNoReplica) {
+  v1::Keyspace& pair = *topology.add_keyspaces();
+  pair.set_name("pair");
+  pair.set_n(2);
+  Follow();
+  book[kC].favour = UINT64_MAX;
+  const auto goes_to_c = [&](const Request& request, size_t in_flight) {
+    return routes.ForCall(request, {}, {}, now, in_flight, [](PeerId) { return Load(); }) == kC;
+  };
+  const GetRequest get = {.keyspace = "pair", .key = "cart"};
+  EXPECT_EQ(std::tuple(goes_to_c(get, 16), goes_to_c(get, 17), goes_to_c(get, 256), goes_to_c(get, 257)),
+            std::tuple(false, true, true, false));
+  EXPECT_FALSE(goes_to_c(PutRequest{.keyspace = "pair", .key = "cart"}, 64));
+  health.OnHang(kC, 100ms, now);
+  EXPECT_FALSE(goes_to_c(get, 64));
+}
+
 TEST_F(Choice, OnlyALinearizableCallGoesToANodeThatRefills) {
   topology.mutable_nodes(0)->mutable_facts()->set_filling(true);
   Follow();

@@ -89,6 +89,11 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
     if (is_near) map.routing.nodes.push_back(std::move(node));
   }
   if (RegionOrDefault(topology.region()) == region) map.serving = ServingOf(topology, map.routing);
+  const bool is_calm = topology.serving_ring().empty() && map.all_up && map.opinions.empty();
+  for (const std::string& name : map.linearizable) {
+    if (is_calm && map.distant.empty() && map.members.size() >= 3 && map.routing.replicas[name] == 3)
+      map.coordinated_anywhere.insert(name);
+  }
   return map;
 }
 

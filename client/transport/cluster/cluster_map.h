@@ -23,6 +23,8 @@ struct ClusterMap {
   std::optional<Routing::Input> serving;
   std::set<std::string> read_by_one;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable;
+  // Those of them in which any replica coordinates a key that no other node is writing.
+  std::set<std::string> coordinated_anywhere;
   std::vector<PeerId> members;         // that have an address, and are not given up
   std::map<uint64_t, PeerId> by_node;  // the same, by their ids
   std::map<uint64_t, PeerId> distant;  // as `by_node`, for the other regions

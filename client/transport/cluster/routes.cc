@@ -8,6 +8,10 @@ inline namespace sdk_v1 {
 namespace {
 
 constexpr size_t kAsked = 4;  // So many members are tried before the endpoints.
+// With more calls in flight, the batches of all nodes are full anyway, and one node would be the limit.
+constexpr size_t kAtOneNodeMax = 256;
+// With more members, the gets of one coordinator go to so many replicas that they share few messages.
+constexpr size_t kStarMembersMax = 8;
 
 const std::string& KeyspaceNameOf(const Request& request) {
   return std::visit([](const auto& r) -> const std::string& { return r.keyspace; }, request);
@@ -66,12 +70,20 @@ void Routes::NoteAnswer(PeerId peer, bool is_admitted) {
   }
 }
 
+void Routes::NoteForwarded(const Request& request, TimePoint now) { forwarded_.Add(KeyOf(request), now); }
+
 // Whether it is a get that several replicas answer.
 bool Routes::AsksSeveral(const Request& request) const {
   const auto* const get = std::get_if<GetRequest>(&request);
   if (get == nullptr) return false;
   return get->r ? *get->r != Replicas::One() && *get->r != Replicas::Count(1)
                 : !map_.read_by_one.contains(get->keyspace);
+}
+
+bool Routes::NeedsFirstReplica(const Request& request, size_t in_flight, TimePoint now) const {
+  return !members_are_current_ || in_flight > kAtOneNodeMax ||
+         !map_.coordinated_anywhere.contains(KeyspaceNameOf(request)) ||
+         forwarded_.Contains(KeyOf(request), now);
 }
 
 std::optional<PeerId> Routes::ForCall(const Request& request, CallTraits traits,
@@ -81,14 +93,19 @@ std::optional<PeerId> Routes::ForCall(const Request& request, CallTraits traits,
   const auto rank_of = [&](PeerId id) { return health_.RankOf(id, traits, now); };
   std::optional<PeerId> member;
   if (routing_) {
-    const bool gathers = AsksSeveral(request);
+    const bool to_first = traits.is_linearizable && NeedsFirstReplica(request, in_flight, now);
+    const bool gathers = !traits.is_linearizable && AsksSeveral(request);
+    const bool joins_batch = in_flight > kSmallBatch && in_flight <= kAtOneNodeMax;
     const auto score = [&](PeerId id) {
-      if (traits.is_linearizable) return Alike(id);
-      return gathers ? Favour(id, load_of(id), in_flight, now)
-                     : FavourAtHome(book_[id].favour, load_of(id), in_flight);
+      if (to_first) return Alike(id);
+      return gathers && !joins_batch ? Favour(id, load_of(id), in_flight, now)
+                                     : FavourAtHome(book_[id].favour, load_of(id), in_flight);
     };
+    // Any member can coordinate such a get. If one takes them all, each replica gets one message for many.
+    const bool to_any = gathers && joins_batch && !serving_ && map_.members.size() <= kStarMembersMax;
     const Routing& routing = serving_ && !traits.is_linearizable ? *serving_ : *routing_;
-    member = routing.Pick(KeyspaceNameOf(request), KeyOf(request), rank_of, avoid, score);
+    member = to_any ? PickBest(map_.members, rank_of, avoid, score)
+                    : routing.Pick(KeyspaceNameOf(request), KeyOf(request), rank_of, avoid, score);
   }
   // A call gives up before it has tried all members.
   if (member && avoid.size() < kAsked && rank_of(*member) < Rank::kUnconnected) return member;

@@ -6,6 +6,7 @@
 
 #include "client/transport/cluster/address_book.h"
 #include "client/transport/cluster/cluster_map.h"
+#include "client/transport/cluster/forwarded_keys.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -21,6 +22,10 @@ class Routes {
   bool Follow(const v1::Topology& topology, const std::string& region);
   // The node has sent a topology. If it may get no calls, the other endpoints go first from now on.
   void NoteAnswer(PeerId peer, bool is_admitted);
+  // Whether all members run this release. That can change without a new layout.
+  void NoteRelease(bool members_are_current) { members_are_current_ = members_are_current; }
+  // A node has passed this linearizable call on to the key's first replica.
+  void NoteForwarded(const Request& request, TimePoint now);
 
   // As Connection::Pick. It fills in `traits.is_linearizable`.
   std::optional<PeerId> ForCall(const Request& request, CallTraits traits, std::span<const PeerId> avoid,
@@ -47,6 +52,8 @@ class Routes {
 
  private:
   bool AsksSeveral(const Request& request) const;
+  // For a linearizable call: whether it goes to the key's first replica, rather than the preferred one.
+  bool NeedsFirstReplica(const Request& request, size_t in_flight, TimePoint now) const;
   // For a request that is no call: any node that answers will do, whatever the cluster or the calls say.
   std::optional<PeerId> AnyOf(std::span<const PeerId> group, std::span<const PeerId> avoid,
                               TimePoint now) const;
@@ -62,6 +69,8 @@ class Routes {
   std::optional<Routing> serving_;
   std::optional<PeerId> last_reached_;
   size_t next_absent_ = 0;
+  bool members_are_current_ = false;
+  ForwardedKeys forwarded_;
 };
 
 }  // namespace sdk_v1

@@ -12,7 +12,6 @@ inline namespace sdk_v1 {
 namespace {
 
 constexpr size_t kReplicasDefault = 3;  // of a keyspace that this client has not heard of
-constexpr size_t kFew = 16;             // calls: not worth a second message, and no sign of a node that hangs
 
 // The best node that it was shown, and of equals the first.
 struct Choice {
@@ -34,12 +33,14 @@ struct Choice {
 
 }  // namespace
 
-bool Load::hangs() const { return outstanding > kFew && silent > 4 * usually + std::chrono::milliseconds(5); }
+bool Load::hangs() const {
+  return outstanding > kSmallBatch && silent > 4 * usually + std::chrono::milliseconds(5);
+}
 
 size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now) {
   constexpr std::chrono::milliseconds kMoment{10};
   if (load.hangs()) return 0;
-  if (load.outstanding > std::max(kFew, in_flight / 2)) return 1;
+  if (load.outstanding > std::max(kSmallBatch, in_flight / 2)) return 1;
   return PlaceInRound(id, static_cast<uint64_t>(now.time_since_epoch() / kMoment)) | 2;
 }
 
@@ -76,6 +77,13 @@ std::optional<PeerId> Routing::Pick(std::string_view keyspace, std::string_view 
     best.Consider(peers_[preferences[i]], Alike);
   // A preference list is cut short in a large ring.
   for (size_t i = 0; i < peers_.size() && !best.is_healthy(); ++i) best.Consider(peers_[i], Alike);
+  return best.peer;
+}
+
+std::optional<PeerId> PickBest(std::span<const PeerId> peers, Ranking rank_of, std::span<const PeerId> avoid,
+                               Score score) {
+  Choice best = {rank_of, avoid};
+  for (const PeerId peer : peers) best.Consider(peer, score);
   return best.peer;
 }
 

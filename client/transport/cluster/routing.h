@@ -26,6 +26,9 @@ using Ranking = absl::FunctionRef<Rank(PeerId)>;
 using Score = absl::FunctionRef<size_t(PeerId)>;
 inline size_t Alike(PeerId) { return 0; }
 
+// So many calls are not worth a second message, and no sign of a node that hangs.
+inline constexpr size_t kSmallBatch = 16;
+
 // What a client sees of a node's work for it.
 struct Load {
   size_t outstanding = 0;         // calls that it has not answered
@@ -42,11 +45,11 @@ struct Load {
 // moment has another favourite: each node gets its share. One that hangs is wanted least.
 size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now);
 
-// How much a node is wanted for a write, and for a get that one replica answers. These go to the replica with
-// the highest `favour`, and so to as few nodes as hold the keys, where they share messages and disk batches.
-// Each machine has its own order, so that together they use all nodes alike. Only a node that hangs with more
-// than half of all calls is wanted less. Another replica may not have the last write yet, which matters to
-// such a get, and to a put while some member does not order plain writes.
+// How much a node is wanted for a write, and for most gets (routes.cc has the cases). These go to the node
+// with the highest `favour`, and so to as few nodes as hold the keys, where they share messages and disk
+// batches. Each machine has its own order, so that together they use all nodes alike. Only a node that hangs
+// with more than half of all calls is wanted less. Another replica may not have the last write yet, which
+// matters to a get from one replica, and to a put while some member does not order plain writes.
 size_t FavourAtHome(uint64_t favour, const Load& load, size_t in_flight);
 
 inline constexpr PeerId kNoPeer = std::numeric_limits<PeerId>::max();
@@ -80,6 +83,9 @@ class Routing {
   std::map<std::string, PartitionRule, std::less<>> partitions_;
 };
 
+// Of `peers` outside `avoid`, the one with the best rank, and among those the highest score.
+std::optional<PeerId> PickBest(std::span<const PeerId> peers, Ranking rank_of, std::span<const PeerId> avoid,
+                               Score score);
 // Without a routing: the first of `peers` outside `avoid` with the best rank.
 std::optional<PeerId> PickAny(std::span<const PeerId> peers, Ranking rank_of, std::span<const PeerId> avoid);
 
