@@ -2,8 +2,12 @@
 // document.
 //
 // Usage: ycsb_load sdk|unary|etcd KEYSPACE WORKLOAD KEYS IN_FLIGHT SECONDS ENDPOINT...
-// WORKLOAD is a, b, c, e or f; `fill` writes each key once; `rangeN` reads N rows from uniformly chosen keys.
-// `unary` calls Gyre as `etcd` calls etcd, with one gRPC call per operation. Both only get and put.
+// WORKLOAD is a, b, c, e or f; `w` only puts; `fill` writes each key once; `rangeN` reads N rows from
+// uniformly chosen keys. `unary` calls Gyre as `etcd` calls etcd, with one gRPC call per operation. Both only
+// get and put.
+//
+// With YCSB_PREFERRED=I, the SDK prefers endpoint I, as a client on another machine might. With
+// YCSB_TLS=PREFIX and YCSB_CA=FILE, the SDK uses the certificate PREFIX.pem and the key PREFIX-key.pem.
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -15,9 +19,12 @@
 #include <latch>
 #include <memory>
 #include <random>
+#include <sched.h>
 #include <string>
+#include <unistd.h>
 #include <vector>
 
+#include "client/transport/cluster/address_book.h"
 #include "gyre/client.h"
 #include "proto/kv.grpc.pb.h"
 #include "tests/bench/programs/etcd.grpc.pb.h"
@@ -197,7 +204,10 @@ class Caller {
       return run_.store.Range(random_() % run_.keys, std::stoul(run_.workload.substr(5)), OnEnd());
     const uint64_t index = run_.zipfian.Next(random_);
     const char letter = run_.workload[0];
-    const uint64_t write_percent = letter == 'a' || letter == 'f' ? 50 : letter == 'c' ? 0 : 5;
+    const uint64_t write_percent = letter == 'w'                    ? 100
+                                   : letter == 'a' || letter == 'f' ? 50
+                                   : letter == 'c'                  ? 0
+                                                                    : 5;
     const bool writes = random_() % 100 < write_percent;
     if (letter == 'e' && !writes) return run_.store.Range(index, 1 + random_() % 100, OnEnd());
     if (!writes) return run_.store.Get(number_, KeyOf(index), OnEnd());
@@ -229,8 +239,24 @@ std::unique_ptr<Store> Connect(const std::string& kind, const std::string& keysp
                                const std::vector<std::string>& endpoints) {
   if (kind == "etcd") return std::make_unique<Etcd>(endpoints);
   if (kind == "unary") return std::make_unique<UnaryGyre>(keyspace, endpoints);
+  std::optional<gyre::TlsFiles> tls;
+  if (const char* const user = std::getenv("YCSB_TLS"))
+    tls = {std::getenv("YCSB_CA"), std::string(user) + ".pem", std::string(user) + "-key.pem"};
   return std::make_unique<Sdk>(
-      gyre::Client::Connect({.endpoints = endpoints, .keyspace = keyspace, .timeout = kTimeout}).value());
+      gyre::Client::Connect({.endpoints = endpoints, .keyspace = keyspace, .timeout = kTimeout, .tls = tls})
+          .value());
+}
+
+// The SDK's preference follows from the host name. So this process takes a name of its own.
+bool Prefer(const std::vector<std::string>& endpoints, size_t preferred) {
+  for (int number = 0; number < 1000; ++number) {
+    const std::string name = "client" + std::to_string(number);
+    gyre::AddressBook book(name);
+    const auto favour = [&](const std::string& endpoint) { return book[book.Intern(endpoint)].favour; };
+    if (std::ranges::max(endpoints, {}, favour) == endpoints.at(preferred))
+      return unshare(CLONE_NEWUSER | CLONE_NEWUTS) == 0 && sethostname(name.data(), name.size()) == 0;
+  }
+  return false;
 }
 
 }  // namespace
@@ -241,14 +267,22 @@ int main(int argc, char** argv) {
                stderr);
     return 2;
   }
-  const std::unique_ptr<Store> store = Connect(argv[1], argv[2], {argv + 7, argv + argc});
+  const std::vector<std::string> endpoints(argv + 7, argv + argc);
+  const char* const preferred = std::getenv("YCSB_PREFERRED");
+  const size_t client = preferred == nullptr ? 0 : std::stoul(preferred);
+  if (preferred != nullptr && !Prefer(endpoints, client)) {
+    std::perror("ycsb_load cannot take a host name in a user namespace of its own");
+    return 1;
+  }
+  const std::unique_ptr<Store> store = Connect(argv[1], argv[2], endpoints);
   const size_t in_flight = std::stoul(argv[5]);
   Run run = {*store, argv[3], std::stoul(argv[4]), {}, std::latch(static_cast<ptrdiff_t>(in_flight))};
   std::mt19937_64 random(in_flight);
   for (size_t i = 0; i < size_t{4} << 20; ++i) run.noise += static_cast<char>(' ' + random() % 95);
   std::vector<std::unique_ptr<Caller>> callers;
   callers.reserve(in_flight);
-  for (size_t i = 0; i < in_flight; ++i) callers.push_back(std::make_unique<Caller>(run, i));
+  for (size_t i = 0; i < in_flight; ++i)
+    callers.push_back(std::make_unique<Caller>(run, client * in_flight + i));
 
   const Clock::time_point begin = Clock::now();
   run.end = begin + std::chrono::seconds(std::stol(argv[6]));
@@ -260,9 +294,12 @@ int main(int argc, char** argv) {
   for (const auto& caller : callers)
     all.insert(all.end(), caller->latencies_us.begin(), caller->latencies_us.end());
   std::ranges::sort(all);
-  std::printf("{\"operations\":%zu,\"ops_per_second\":%.1f,\"errors\":%llu,\"p99_us\":%lld}\n", all.size(),
-              static_cast<double>(all.size()) / seconds, static_cast<unsigned long long>(run.failed.load()),
-              static_cast<long long>(all.empty() ? 0 : all[all.size() * 99 / 100]));
+  std::printf(
+      "{\"operations\":%zu,\"ops_per_second\":%.1f,\"errors\":%llu,\"p50_us\":%lld,\"p99_us\":%lld}\n",
+      all.size(), static_cast<double>(all.size()) / seconds,
+      static_cast<unsigned long long>(run.failed.load()),
+      static_cast<long long>(all.empty() ? 0 : all[all.size() / 2]),
+      static_cast<long long>(all.empty() ? 0 : all[all.size() * 99 / 100]));
   std::fflush(stdout);
   std::_Exit(0);  // The last callbacks may still be returning.
 }
