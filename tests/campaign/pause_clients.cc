@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <map>
@@ -280,6 +281,13 @@ class Clients {
 };
 
 }  // namespace
+
+// The SDK prefers a node by the name of its machine. With a new name for each client, they compete for keys.
+extern "C" int gethostname(char* name, size_t size) noexcept {
+  static std::atomic<int> machines = 0;
+  std::snprintf(name, size, "machine-%d", machines++);
+  return 0;
+}
 
 int main(int argc, char** argv) {
   if (argc < 3) {

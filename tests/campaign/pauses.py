@@ -22,23 +22,29 @@ MIN_KEYS_CHECKED = 10
 
 
 def one_round(chance, nodes):
-    """Returns pairs of a node and seconds. Clients prefer one node, so each gets a short and a long pause."""
+    """Returns pairs of a node and seconds. Each node gets a short and a long pause."""
     pauses = [(node, math.exp(chance.uniform(math.log(low), math.log(high))))
               for node in nodes for low, high in (SHORT_SECONDS, LONG_SECONDS)]
     chance.shuffle(pauses)
     return pauses
 
 
-def play(options, cluster, clients):
+def pause_each(chance, cluster):
+    """Yields after each fault."""
+    for node, seconds in one_round(chance, cluster.nodes):
+        time.sleep(chance.uniform(0.2, 0.8))
+        node.pause()
+        time.sleep(seconds)
+        node.resume()
+        yield
+
+
+def play(options, cluster, clients, faults):
     """Returns the counts of the clients, by name."""
     chance = random.Random(options.seed)
     assert clients.stdout.readline(), "the clients did not start"
     for _ in range(options.rounds):
-        for node, seconds in one_round(chance, cluster.nodes):
-            time.sleep(chance.uniform(0.2, 0.8))
-            node.pause()
-            time.sleep(seconds)
-            node.resume()
+        for _ in faults(chance, cluster):
             print("renew", file=clients.stdin, flush=True)
     print("stop", file=clients.stdin, flush=True)
     assert clients.stdout.readline(), "the clients ended early"
@@ -64,14 +70,17 @@ def main(arguments=None):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=20, help="each has six pauses, and takes about 12 s")
-    options = parser.parse_args(arguments)
+    return run(parser.parse_args(arguments), pause_each)
+
+
+def run(options, faults):
     with Cluster(3) as cluster:
         for keyspace in KEYSPACES:
             cluster.create_keyspace(keyspace, n=3, conflict=keyspace)
         command = [*DIE_WITH_PARENT, CLIENTS, str(options.seed), *(node.address for node in cluster.nodes)]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=ENVIRONMENT) as clients:
             try:
-                counts = play(options, cluster, clients)
+                counts = play(options, cluster, clients, faults)
             finally:
                 clients.kill()
     for name, number in counts.items():
