@@ -63,7 +63,8 @@ void Peer::Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection
                                                .stream = 0,
                                                .sent_at = {},
                                                .bytes = bytes,
-                                               .history = &exchange->history()});
+                                               .history = &exchange->history(),
+                                               .is_write = AccessOf(exchange->request()) == Access::kWrite});
   policy_.Queued(options.deadline);
   const TimePoint due = now + environment_.congestion->HoldFor(exchange->request(), *environment_.in_flight,
                                                                options.time_allowed);

@@ -80,7 +80,8 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   Load load(TimePoint now) const {
     return {.outstanding = outstanding_.size(),
             .silent = now - heard_at_.load(),
-            .usually = environment_.pace->usual()};
+            .usually = environment_.pace->usual(),
+            .writes_wait = outstanding_.WritesWaitFor(now)};
   }
   // As Connection::Send.
   void Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection::SendOptions options);

@@ -224,6 +224,8 @@ TEST_F(Choice, ManyGetsGoToThePreferredMemberEvenIfItIsNoReplica) {
   EXPECT_EQ(std::tuple(goes_to_c(get, 16), goes_to_c(get, 17), goes_to_c(get, 256), goes_to_c(get, 257)),
             std::tuple(false, true, true, false));
   EXPECT_FALSE(goes_to_c(PutRequest{.keyspace = "pair", .key = "cart"}, 64));
+  const auto stuck_at_c = [](PeerId id) { return Load{.writes_wait = id == kC ? 31ms : 0ms}; };
+  EXPECT_NE(routes.ForCall(get, {}, {}, now, 64, stuck_at_c), kC);
   health.OnHang(kC, 100ms, now);
   EXPECT_FALSE(goes_to_c(get, 64));
 }

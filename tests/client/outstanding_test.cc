@@ -23,6 +23,27 @@ Outstanding::Entry Entry(int deadline_s, size_t bytes = 10) {
           .bytes = bytes};
 }
 
+TEST(Outstanding, WritesWaitUntilALaterOneEndsWhateverBecomesOfGets) {
+  Outstanding calls(std::make_shared<std::atomic<size_t>>(0));
+  const auto add = [&](int second, bool is_write) {
+    Outstanding::Entry entry = Entry(99);
+    entry.added_at = TimePoint(std::chrono::seconds(second));
+    entry.is_write = is_write;
+    return calls.Add(std::move(entry));
+  };
+  const auto seconds_waited = [&] {
+    return calls.WritesWaitFor(TimePoint(std::chrono::seconds(10))) / std::chrono::seconds(1);
+  };
+  const Outstanding::Id first = add(2, /*is_write=*/true);
+  const Outstanding::Id second = add(3, /*is_write=*/true);
+  calls.Take(add(4, /*is_write=*/false));
+  EXPECT_EQ(seconds_waited(), 8);
+  calls.Take(second);
+  EXPECT_EQ(seconds_waited(), 7);
+  calls.Take(first);
+  EXPECT_EQ(seconds_waited(), 0);
+}
+
 TEST(Outstanding, AnIdIsGoodOnce) {
   Outstanding calls(std::make_shared<std::atomic<size_t>>(0));
   const Outstanding::Id first = calls.Add(Entry(1));

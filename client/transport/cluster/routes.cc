@@ -98,8 +98,9 @@ std::optional<PeerId> Routes::ForCall(const Request& request, CallTraits traits,
     const bool joins_batch = in_flight > kSmallBatch && in_flight <= kAtOneNodeMax;
     const auto score = [&](PeerId id) {
       if (to_first) return Alike(id);
-      return gathers && !joins_batch ? Favour(id, load_of(id), in_flight, now)
-                                     : FavourAtHome(book_[id].favour, load_of(id), in_flight);
+      if (!gathers) return FavourAtHome(book_[id].favour, load_of(id), in_flight);
+      return joins_batch ? FavourInBatch(book_[id].favour, load_of(id), in_flight)
+                         : Favour(id, load_of(id), in_flight, now);
     };
     // Any member can coordinate such a get. If one takes them all, each replica gets one message for many.
     const bool to_any = gathers && joins_batch && !serving_ && map_.members.size() <= kStarMembersMax;

@@ -48,6 +48,11 @@ size_t FavourAtHome(uint64_t favour, const Load& load, size_t in_flight) {
   return load.hangs() && load.outstanding > in_flight / 2 ? 0 : favour | 1;
 }
 
+size_t FavourInBatch(uint64_t favour, const Load& load, size_t in_flight) {
+  constexpr std::chrono::milliseconds kStuckAfter{30};
+  return load.writes_wait > kStuckAfter ? 0 : FavourAtHome(favour, load, in_flight);
+}
+
 absl::StatusOr<Routing> Routing::Build(Input input) {
   std::vector<Member> members;
   members.reserve(input.nodes.size());

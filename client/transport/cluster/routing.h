@@ -31,9 +31,10 @@ inline constexpr size_t kSmallBatch = 16;
 
 // What a client sees of a node's work for it.
 struct Load {
-  size_t outstanding = 0;         // calls that it has not answered
-  TimePoint::duration silent{};   // since it answered last, or was asked while it owed nothing
-  TimePoint::duration usually{};  // nodes are silent for so long
+  size_t outstanding = 0;             // calls that it has not answered
+  TimePoint::duration silent{};       // since it answered last, or was asked while it owed nothing
+  TimePoint::duration usually{};      // nodes are silent for so long
+  TimePoint::duration writes_wait{};  // as Outstanding::WritesWaitFor
   // It has been silent for much longer than that. Whoever waits for it makes no other calls, so that in the
   // end all would wait for it.
   bool hangs() const;
@@ -45,12 +46,16 @@ struct Load {
 // moment has another favourite: each node gets its share. One that hangs is wanted least.
 size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now);
 
-// How much a node is wanted for a write, and for most gets (routes.cc has the cases). These go to the node
-// with the highest `favour`, and so to as few nodes as hold the keys, where they share messages and disk
-// batches. Each machine has its own order, so that together they use all nodes alike. Only a node that hangs
-// with more than half of all calls is wanted less. Another replica may not have the last write yet, which
-// matters to a get from one replica, and to a put while some member does not order plain writes.
+// How much a node is wanted for a write, a linearizable get, or a get that one replica answers. These go to
+// the node with the highest `favour`, and so to as few nodes as hold the keys, where they share messages and
+// disk batches. Each machine has its own order, so that together they use all nodes alike. Only a node that
+// hangs with more than half of all calls is wanted less. Another replica may not have the last write yet,
+// which matters to a get from one replica, and to a put while some member does not order plain writes.
 size_t FavourAtHome(uint64_t favour, const Load& load, size_t in_flight);
+
+// As FavourAtHome, for a get that several replicas answer. It avoids a node at which writes are stuck. While
+// that node answered gets, it would not look hung, and the writes would not fail over.
+size_t FavourInBatch(uint64_t favour, const Load& load, size_t in_flight);
 
 inline constexpr PeerId kNoPeer = std::numeric_limits<PeerId>::max();
 

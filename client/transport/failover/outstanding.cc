@@ -27,6 +27,7 @@ Outstanding::Id Outstanding::Add(Entry entry) {
   ++used_;
   ++*all_;
   bytes_ += entry.bytes;
+  if (entry.is_write && writes_++ == 0) writes_wait_since_.store(entry.added_at, std::memory_order_relaxed);
   slots_[slot].entry = std::move(entry);
   return Id{slots_[slot].generation} << kSlotBits | slot;
 }
@@ -62,6 +63,10 @@ Outstanding::Entry Outstanding::Free(uint32_t slot) {
   --used_;
   --*all_;
   bytes_ -= entry.bytes;
+  if (entry.is_write) {
+    const TimePoint since = std::max(writes_wait_since_.load(std::memory_order_relaxed), entry.added_at);
+    writes_wait_since_.store(--writes_ == 0 ? TimePoint::max() : since, std::memory_order_relaxed);
+  }
   if (entry.stream != 0) {
     sent_bytes_ -= entry.bytes;
     --sent_calls_;

@@ -1,6 +1,7 @@
 // The calls that one node has not answered yet, found again by id. Internal to the SDK.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -33,6 +34,7 @@ class Outstanding {
     AttemptHistory* history = nullptr;      // that of `exchange`
     TimePoint early_at = TimePoint::max();  // from when it may leave a hung node
     uint64_t sequence = 0;                  // its place among the calls that were sent
+    bool is_write = false;
   };
 
   Id Add(Entry entry);
@@ -44,6 +46,11 @@ class Outstanding {
   void NoteSent(Entry& entry, uint64_t stream, TimePoint now);
 
   size_t size() const { return used_.load(std::memory_order_relaxed); }  // any thread
+  // The age of the newest write that has ended, or of the first if none has. Zero while no write is
+  // outstanding. So it grows while writes are stuck. Any thread may ask.
+  TimePoint::duration WritesWaitFor(TimePoint now) const {
+    return now - std::min(now, writes_wait_since_.load(std::memory_order_relaxed));
+  }
   size_t bytes() const { return bytes_; }
   size_t sent_bytes() const { return sent_bytes_; }  // of what was written and is not answered
   size_t sent_calls() const { return sent_calls_; }
@@ -74,6 +81,8 @@ class Outstanding {
   size_t bytes_ = 0;
   size_t sent_bytes_ = 0;
   size_t sent_calls_ = 0;
+  size_t writes_ = 0;
+  std::atomic<TimePoint> writes_wait_since_ = TimePoint::max();
 };
 
 }  // namespace sdk_v1
