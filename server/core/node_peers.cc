@@ -33,110 +33,112 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   const OpId op = input.message.op;
   const bool is_for_call = KindOf(op) == OpKind::kCall;
   if (!Hears(turn, input) || WorksByOther(turn, input)) return;
-  std::visit(Overloaded{
-                 [&](peer::Forward& forward) {
-                   if (input.arrived == Micros{}) input.arrived = turn.now.steady;
-                   const Micros deadline = input.arrived + forward.timeout;
-                   if (auto* const poll = std::get_if<ChangesCall>(&forward.call))
-                     return StepQuestion(turn, {from, op}, std::move(*poll), deadline);
-                   const Origin origin = Origin::OfPeer(input, forward.call);
-                   if (draining_) return coordinator_.Refuse(turn, origin, ShutsDown());
-                   // Its caller has gone on, and a delete would now meet what was written since.
-                   if (turn.now.steady > deadline)
-                     return coordinator_.Refuse(
-                         turn, origin,
-                         absl::UnavailableError("the call could not start in time; nothing was changed"));
-                   // Its keyspace may be new, or have new settings. That layout is on its way to us.
-                   if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
-                     return ahead_.push_back(std::move(input));
-                   coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
-                 },
-                 [&](peer::CancelPoll&) {
-                   feed_.Cancel(turn, {from, op});
-                 },
-                 [&](peer::ForwardReply& reply) {
-                   if (!is_for_call) return router_.OwnerOf(op).OnForwardReply(turn, from, op, reply.result);
-                   coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
-                 },
-                 [&](peer::StoreRow& store) {
-                   if (KindOf(op) == OpKind::kExchange) exchange_.RowArrived(turn, from, store.row_key);
-                   if (exchange_.TakeReturned(turn, from, store)) return;
-                   RowKeyParts parts;
-                   const bool unknown = ParseRowKey(store.row_key, parts) &&
-                                        layouts_.view->Keyspace(parts.keyspace) == nullptr;
-                   // The sender knows a layout with this keyspace: it is on its way to us.
-                   if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
-                     ahead_.push_back(std::move(input));
-                   } else {
-                     replica_.StoreRow(turn, std::move(input));
-                   }
-                 },
-                 [&](peer::StorePage&) { intake_.Begin(turn, std::move(input)); },
-                 [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
-                 [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
-                 [&](peer::FetchReply& reply) {
-                   if (!is_for_call) return router_.OwnerOf(op).OnFetchReply(turn, from, op, reply);
-                   coordinator_.FetchReply(turn, from, op, std::move(reply));
-                 },
-                 [&](peer::FetchPage& page) {
-                   if (page.move) {
-                     waiting_pages_.Add(std::move(input));
-                     return GivePages(turn);
-                   }
-                   if (!acceptor_.right().CanServe(turn, page))
-                     return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
-                   // The acceptor needs to know when the read began, and this node's own messages carry no
-                   // time.
-                   if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
-                   replica_.FetchPage(turn, std::move(input));
-                 },
-                 [&](peer::FetchPageReply& reply) {
-                   if (!is_for_call) return router_.OwnerOf(op).OnPageReply(turn, from, op, reply);
-                   coordinator_.FetchPageReply(turn, from, op, std::move(reply));
-                 },
-                 [&](peer::Ping&) { turn.Send(from, op, peer::Pong{}); },
-                 [&](peer::Pong&) { coordinator_.PingAnswered(turn, from, op); },
-                 [&](peer::CompareSums& asked) {
-                   turn.out.sum_reads.push_back(
-                       {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
-                 },
-                 [&](peer::CompareSumsReply& reply) {
-                   if (Links::IsProbe(op)) return links_.ProbeAnswered(turn.now.steady, from, op);
-                   exchange_.SumsReply(turn, from, op, reply);
-                 },
-                 [&](peer::CompareRows& asked) {
-                   // What is wanted of it would be more to write. But a stalled disk may never catch up, and
-                   // a node that recovers from it sends no rows.
-                   if (replica_.disk_is_behind() && !turn.conditions.IsStalled(turn.self)) {
-                     return turn.Send(from, op,
-                                      peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
-                   }
-                   const peer::FetchPage page = {.after = asked.after,
-                                                 .end = asked.end,
-                                                 .rows_max = ScanCall::kRowsMax,
-                                                 .bytes_max = peer::FetchPage::kBytesMax,
-                                                 .newer_than = asked.newer_than};
-                   replica_.ReadPage(
-                       turn, {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
-                 },
-                 [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
-                 [&](peer::Heartbeat& heartbeat) {
-                   restarts_.Heard(turn, from, op, heartbeat.notices, coordinator_.next_op(), up_);
-                   replica_.expected_hints().OnHeartbeat(turn, from, heartbeat.notices.owes_hints);
-                   heartbeats_.OnHeartbeat(turn, from, input.layout.fence, op, heartbeat);
-                   voter_recovery_.OnHeartbeat(from, input.layout.epoch);
-                 },
-                 [&](peer::Propose& asked) {
-                   const bool is_reserved = from != turn.self && !asked.is_read() &&
-                                            coordinator_.proposer().OnRivalProposal(turn, asked.row_key);
-                   acceptor_.Answer(turn, std::move(input), is_reserved);
-                 },
-                 [&](peer::Vote& vote) {
-                   coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
-                 },
-                 [&](peer::Reach& said) { voter_recovery_.OnReach(turn, from, input.layout.epoch, said); },
-             },
-             input.message.body);
+  std::visit(
+      Overloaded{
+          [&](peer::Forward& forward) {
+            if (input.arrived == Micros{}) input.arrived = turn.now.steady;
+            const Micros deadline = input.arrived + forward.timeout;
+            if (auto* const poll = std::get_if<ChangesCall>(&forward.call))
+              return StepQuestion(turn, {from, op}, std::move(*poll), deadline);
+            const Origin origin = Origin::OfPeer(input, forward.call);
+            if (draining_) return coordinator_.Refuse(turn, origin, ShutsDown());
+            // Its caller has gone on, and a delete would now meet what was written since.
+            if (turn.now.steady > deadline)
+              return coordinator_.Refuse(
+                  turn, origin,
+                  absl::UnavailableError("the call could not start in time; nothing was changed"));
+            // Its keyspace may be new, or have new settings. That layout is on its way to us.
+            if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
+              return ahead_.push_back(std::move(input));
+            coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
+          },
+          [&](peer::CancelPoll&) {
+            feed_.Cancel(turn, {from, op});
+          },
+          [&](peer::ForwardReply& reply) {
+            if (!is_for_call) return router_.OwnerOf(op).OnForwardReply(turn, from, op, reply.result);
+            coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
+          },
+          [&](peer::StoreRow& store) {
+            if (KindOf(op) == OpKind::kExchange) exchange_.RowArrived(turn, from, store.row_key);
+            if (exchange_.TakeReturned(turn, from, store)) return;
+            RowKeyParts parts;
+            const bool unknown =
+                ParseRowKey(store.row_key, parts) && layouts_.view->Keyspace(parts.keyspace) == nullptr;
+            // The sender knows a layout with this keyspace: it is on its way to us.
+            if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
+              ahead_.push_back(std::move(input));
+            } else {
+              replica_.StoreRow(turn, std::move(input));
+            }
+          },
+          [&](peer::StorePage&) { intake_.Begin(turn, std::move(input)); },
+          [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
+          [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
+          [&](peer::FetchReply& reply) {
+            if (!is_for_call) return router_.OwnerOf(op).OnFetchReply(turn, from, op, reply);
+            coordinator_.FetchReply(turn, from, op, std::move(reply));
+          },
+          [&](peer::FetchPage& page) {
+            if (page.move) {
+              waiting_pages_.Add(std::move(input));
+              return GivePages(turn);
+            }
+            if (!acceptor_.right().CanServe(turn, page))
+              return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
+            // The acceptor needs to know when the read began, and this node's own messages carry no
+            // time.
+            if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
+            replica_.FetchPage(turn, std::move(input));
+          },
+          [&](peer::FetchPageReply& reply) {
+            if (!is_for_call) return router_.OwnerOf(op).OnPageReply(turn, from, op, reply);
+            coordinator_.FetchPageReply(turn, from, op, std::move(reply));
+          },
+          [&](peer::Ping&) { turn.Send(from, op, peer::Pong{}); },
+          [&](peer::Pong&) { coordinator_.PingAnswered(turn, from, op); },
+          [&](peer::CompareSums& asked) {
+            turn.out.sum_reads.push_back(
+                {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
+          },
+          [&](peer::CompareSumsReply& reply) {
+            if (Links::IsProbe(op)) return links_.ProbeAnswered(turn.now.steady, from, op);
+            exchange_.SumsReply(turn, from, op, reply);
+          },
+          [&](peer::CompareRows& asked) {
+            // What is wanted of it would be more to write. But a stalled disk may never catch up, and
+            // a node that recovers from it sends no rows.
+            if (replica_.disk_is_behind() && !turn.conditions.IsStalled(turn.self)) {
+              return turn.Send(from, op,
+                               peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
+            }
+            const peer::FetchPage page = {.after = asked.after,
+                                          .end = asked.end,
+                                          .rows_max = ScanCall::kRowsMax,
+                                          .bytes_max = peer::FetchPage::kBytesMax,
+                                          .newer_than = asked.newer_than};
+            replica_.ReadPage(turn,
+                              {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
+          },
+          [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
+          [&](peer::Heartbeat& heartbeat) {
+            restarts_.Heard(turn, from, op, heartbeat.notices, coordinator_.next_op(), up_);
+            replica_.expected_hints().OnHeartbeat(turn, from, heartbeat.notices.owes_hints);
+            heartbeats_.OnHeartbeat(turn, from, input.layout.fence, op, heartbeat);
+            coordinator_.HeartbeatHeard(turn, from, HeartbeatSender::IntervalIn(layouts_.view->layout));
+            voter_recovery_.OnHeartbeat(from, input.layout.epoch);
+          },
+          [&](peer::Propose& asked) {
+            const bool is_reserved = from != turn.self && !asked.is_read() &&
+                                     coordinator_.proposer().OnRivalProposal(turn, asked.row_key);
+            acceptor_.Answer(turn, std::move(input), is_reserved);
+          },
+          [&](peer::Vote& vote) {
+            coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
+          },
+          [&](peer::Reach& said) { voter_recovery_.OnReach(turn, from, input.layout.epoch, said); },
+      },
+      input.message.body);
 }
 
 void Node::StepPeerUp(const Turn& turn, NodeId node) {

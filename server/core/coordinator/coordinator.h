@@ -36,6 +36,9 @@ class Coordinator {
   void PingAnswered(const Turn& turn, NodeId from, OpId id) {
     env_.silent_peers.NotePingAnswered(turn, from, id);
   }
+  void HeartbeatHeard(const Turn& turn, NodeId from, Micros interval) {
+    env_.silent_peers.NoteHeartbeat(turn, from, interval);
+  }
 
   // Results from this node's disk.
   void Resume(const Turn& turn, OpId id);  // The row that a write waits for has been loaded.

@@ -75,7 +75,18 @@ void SilentPeers::NotePingAnswered(const Turn& turn, NodeId node, OpId op) {
   peer.round_trip_valid_until = turn.now.steady + Seconds(10);
 }
 
+// A link between regions may be late for a long time, and still work.
+void SilentPeers::NoteHeartbeat(const Turn& turn, NodeId node, Micros interval) {
+  constexpr Micros kGrace = Millis(750);
+  if (!turn.IsFar(node)) overdue_at_[node] = turn.now.steady + interval + kGrace;
+}
+
 bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
+  if (const auto next = overdue_at_.find(node);
+      next != overdue_at_.end() && turn.now.steady >= next->second) {
+    overdue_at_.erase(next);
+    peers_[node].silent = true;
+  }
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.silent) return false;
   if (turn.now.steady - found->second.pinged_at >= kPingAgainAfter) Ping(turn, node, found->second);

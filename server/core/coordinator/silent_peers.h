@@ -5,6 +5,9 @@
 // once. If it does not, it is *silent*, and other replicas coordinate its keys until it answers again. A
 // wrong verdict costs competing Paxos rounds, but never correctness.
 //
+// A node that seldom forwards would find that out only by a call that fails. So a member of the same region
+// also counts as silent once its heartbeat is overdue.
+//
 // Not thread-safe.
 #pragma once
 
@@ -26,7 +29,12 @@ class SilentPeers {
 
   void NoteReply(const Turn& turn, NodeId node);
   void NotePingAnswered(const Turn& turn, NodeId node, OpId op);
-  void Forget(NodeId node) { peers_.erase(node); }
+  // The next heartbeat of `node` is due within `interval`.
+  void NoteHeartbeat(const Turn& turn, NodeId node, Micros interval);
+  void Forget(NodeId node) {
+    peers_.erase(node);
+    overdue_at_.erase(node);
+  }
 
   // Pings a silent node again from time to time, because messages can be lost.
   bool IsSilent(const Turn& turn, NodeId node);
@@ -48,7 +56,8 @@ class SilentPeers {
   static Micros RoundTrip(const Turn& turn, NodeId node, const Peer& peer);
   static void Ping(const Turn& turn, NodeId node, Peer& peer);
 
-  absl::flat_hash_map<NodeId, Peer> peers_;  // Linked nodes that have been late at least once.
+  absl::flat_hash_map<NodeId, Peer> peers_;         // Linked nodes that have been late at least once.
+  absl::flat_hash_map<NodeId, Micros> overdue_at_;  // Of their next heartbeats.
 };
 
 }  // namespace gyre

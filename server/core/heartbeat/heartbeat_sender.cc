@@ -6,6 +6,10 @@
 
 namespace gyre {
 
+Micros HeartbeatSender::IntervalIn(const Layout& layout) {
+  return IsLarge(layout) ? kLargeEvery : kRoundEvery;
+}
+
 bool HeartbeatSender::IsDueSoon(const Turn& turn) const {
   const Micros lead = IsLarge(turn.view()->layout) ? kRoundEvery : Micros{};
   return turn.now.steady + lead >= broadcast_at_;
@@ -36,7 +40,7 @@ bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::Condition& conditio
 
 void HeartbeatSender::Broadcast(const Turn& turn) {
   broadcast_ms_ = turn.now.wall_ms;
-  broadcast_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kRoundEvery);
+  broadcast_at_ = turn.now.steady + IntervalIn(turn.view()->layout);
   const OpId oldest_op = sources_.coordinator.OldestOp();
   for (const NodeId node : ActiveMembers(turn.layouts)) {
     if (node == turn.self || !turn.Up(node)) continue;

@@ -37,6 +37,8 @@ class HeartbeatSender {
   // `first_op` is above every id of this node's earlier runs.
   HeartbeatSender(const Sources& sources, OpId first_op) : sources_(sources), next_op_(first_op) {}
 
+  // The longest time between two broadcasts.
+  static Micros IntervalIn(const Layout& layout);
   Micros next_round_at() const { return next_round_at_; }
   // Whether this round will end with a broadcast, whatever its report says.
   bool IsDue(const Turn& turn) const { return turn.now.steady >= broadcast_at_; }

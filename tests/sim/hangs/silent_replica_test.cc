@@ -16,6 +16,12 @@ struct CounterScene : HangScene {
             .delta = 1,
             .stamp_ms = NowMs()};
   }
+  // Any node forwards it, even if the key is quiet.
+  PutCall NewRetry() {
+    PutCall add = NewAdd();
+    add.retry = true;
+    return add;
+  }
   absl::Status Within(Micros patience, Call call, size_t node, Micros timeout = Millis(300)) {
     const std::optional<CallResult> result = Try(node, std::move(call), patience, timeout);
     return result ? result->status : absl::DeadlineExceededError("no reply");
@@ -51,10 +57,21 @@ TEST(SilentReplica, AnotherCoordinatesAndEachAddCountsOnce) {
       }
       scene.cluster.Run(Seconds(3));
     }
-    scene.CountOtherProposers();
     EXPECT_EQ(scene.Count(), "20");
+    scene.CountOtherProposers();
+    EXPECT_EQ(scene.Within(Millis(100), scene.NewRetry(), scene.AnyOther()), absl::OkStatus());
     EXPECT_EQ(scene.other_proposals, 0) << "the first replica coordinates again";
   }
+}
+
+// Without an id, a write that was forwarded to the paused node could not fail over.
+TEST(SilentReplica, ANodeThatHasForwardedNothingNoticesTheMissingHeartbeats) {
+  CounterScene scene(2);
+  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(60));
+  scene.cluster.Run(Seconds(2));
+  const PutCall put = {.keyspace = scene.kKeyspace, .key = scene.kKey, .value = "milk"};
+  for (const size_t other : {(scene.first + 1) % 3, (scene.first + 2) % 3})
+    EXPECT_EQ(scene.Within(Millis(100), put, other), absl::OkStatus());
 }
 
 TEST(SilentReplica, SlowDisksAreNoSilence) {
@@ -62,7 +79,7 @@ TEST(SilentReplica, SlowDisksAreNoSilence) {
   for (size_t i = 0; i < scene.cluster.size(); ++i) scene.cluster.node(i).SetCommitMax(Millis(300));
   scene.CountOtherProposers();
   for (int add = 0; add < 50; ++add)
-    ASSERT_EQ(scene.Within(Seconds(5), scene.NewAdd(), scene.AnyOther(), Seconds(5)), absl::OkStatus());
+    ASSERT_EQ(scene.Within(Seconds(5), scene.NewRetry(), scene.AnyOther(), Seconds(5)), absl::OkStatus());
   EXPECT_EQ(scene.other_proposals, 0);
 }
 
