@@ -118,6 +118,7 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
     Value& value = entry.values[version.value];
     if (std::ranges::count(value.dots, version.dot) > 0) continue;
     value.dots.push_back(version.dot);
+    value.is_restamped = world_.sets() && value.dots.size() > 1;
     if (world_.sets()) NoteLaterAdds(entry, version.dot, value);
     // A fallback shows its write only when the commit begins. Its handoff may have sent a later one by then.
     const auto later = entry.last_written.find(node.id());
@@ -138,6 +139,10 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
 // replaces.
 void Ledger::Written(NodeId writer, Entry& entry, const Record& record, const std::set<std::string>& puts) {
   for (auto& [text, value] : entry.values) {
+    if (value.is_restamped && record.seen.Covers(value.dots.back()) && !HasValue(record, text)) {
+      value.is_restamped = false;
+      value.replaced_by.insert(puts.begin(), puts.end());
+    }
     if (value.replaced || value.dots.empty()) continue;
     if (entry.rule == ConflictRule::kLastWriteWins) {
       value.replaced = std::ranges::max(value.dots) < entry.writes.Highest();
@@ -238,7 +243,7 @@ void Ledger::Look(bool silently) {
     for (auto& [text, value] : entry.values) {
       if (value.deleted && !value.may_return) LookForDelete(entry, text, value);
       // An older copy of a disk may bring a lost value back.
-      if (value.replaced || (value.holders.empty() && !value.may_vanish)) continue;
+      if ((value.replaced && !value.is_restamped) || (value.holders.empty() && !value.may_vanish)) continue;
       if (!FindHolders(entry, text, value, silently) && !value.may_vanish)
         value.may_vanish = Excuse::kEveryCopyLost;
       if (value.harm) LookAtReplicas(entry, value);

@@ -81,6 +81,9 @@ class Ledger {
     std::optional<Excuse> may_vanish;
     std::optional<Excuse> may_return;
     bool seen_by_remove = false;
+    // With sets: it was stamped again, and no write has replaced that dot. So it is followed even if
+    // `replaced`.
+    bool is_restamped = false;
     std::set<std::string> replaced_by;  // The puts that were minted when a coordinator dropped it.
     bool must_stay() const { return acknowledged && !replaced; }
   };
