@@ -56,10 +56,10 @@ def play(options, cluster, clients, faults):
     return {name: int(number) for name, number in (line.split("\t") for line in output.splitlines())}
 
 
-def verdict(counts):
-    if any(name.endswith(": violations") for name in counts):
+def verdict(counts, subjects):
+    if any(f"{subject}: violations" in counts for subject in subjects):
         return 1, "FAILED"
-    if any(counts.get(f"{subject}: keys checked", 0) < MIN_KEYS_CHECKED for subject in [*KEYSPACES, "register", "counter"]):
+    if any(counts.get(f"{subject}: keys checked", 0) < MIN_KEYS_CHECKED for subject in subjects):
         return 2, "invalid: too few keys were checked"
     if "calls that succeeded in a retry" not in counts:
         return 2, "invalid: no call succeeded in a retry"
@@ -70,10 +70,10 @@ def main(arguments=None):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=20, help="each has six pauses, and takes about 12 s")
-    return run(parser.parse_args(arguments), pause_each)
+    return run(parser.parse_args(arguments), pause_each, [*KEYSPACES, "register", "counter"])
 
 
-def run(options, faults):
+def run(options, faults, subjects):
     with Cluster(3) as cluster:
         for keyspace in KEYSPACES:
             cluster.create_keyspace(keyspace, n=3, conflict=keyspace)
@@ -85,7 +85,7 @@ def run(options, faults):
                 clients.kill()
     for name, number in counts.items():
         print(f"{number:>9} {name}")
-    code, words = verdict(counts)
+    code, words = verdict(counts, subjects)
     print(f"seed {options.seed}: {words}")
     return code
 

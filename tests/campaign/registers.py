@@ -79,7 +79,8 @@ def main() -> int:
     options = parser.parse_args()
     if "GYRED_RELEASED" not in os.environ:
         parser.error('GYRED_RELEASED is not set; run eval "$(tests/released/programs)" first')
-    return pauses.run(options, faults)
+    # Beside a node of the last release, a plain put may leave a sibling. So only the linearizable keyspace is judged.
+    return pauses.run(options, faults, ["linearizable", "register", "counter"])
 
 
 if __name__ == "__main__":

@@ -96,6 +96,7 @@ TEST(SilentReplica, ACoordinatorThatWritesKeepsMostOfItsClocksLease) {
 
 TEST(SilentReplica, AWriteWithoutAStampIsNotRepeatedButTheNextAvoidsTheNode) {
   CounterScene scene(2);
+  ASSERT_EQ(scene.Within(Millis(20), scene.NewAdd(), scene.first), absl::OkStatus());  // Others now forward.
   scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(2));
   const size_t node = scene.AnyOther();
   const PutCall add = {.keyspace = "shop", .key = "cart", .delta = 1};

@@ -60,7 +60,8 @@ TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
   scene.cluster.Run(Seconds(2));
   const auto decided_by_first = [&] {
     const uint64_t before = scene.cluster.core(slow).consensus().decided;
-    for (size_t node = 0; node < 3; ++node) EXPECT_EQ(scene.PutAt(node, "milk"), absl::OkStatus());
+    // After the first put, the key is not quiet, so the other nodes forward theirs.
+    for (size_t i = 0; i < 3; ++i) EXPECT_EQ(scene.PutAt((slow + i) % 3, "milk"), absl::OkStatus());
     return scene.cluster.core(slow).consensus().decided - before;
   };
   EXPECT_EQ(decided_by_first(), 0);
