@@ -347,6 +347,7 @@ TEST_F(StableCutTest, WhatAMemberSaidIsForgottenWithItsLink) {
 TEST_F(StableCutTest, ANodeWhoseClockIsOffHandsItsWritesOn) {
   BothSay({.ready = 1}, kWallMs - 60'000);
   Run(Seconds(2));
+  BothSay({.ready = 1}, now.wall_ms - 60'000);  // Without a heartbeat, they would count as silent.
   EXPECT_TRUE(node->cluster_clock().is_off());
   Call(PutCall{.key = "k", .value = "v"});
   ASSERT_EQ(sent.size(), 1u);
