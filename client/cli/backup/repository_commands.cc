@@ -85,7 +85,7 @@ void PrintGenerations(const Session& session, const backup::History& history, bo
                   {"KEYS"},
                   {"SIZE"},
                   {"ADDED"},
-                  {"POINT-IN-TIME", Shown::kIfItFits, "ONE MOMENT"},
+                  {"CONSISTENT", Shown::kIfItFits, "ONE MOMENT"},
                   {"KEYSPACES"}}};
   for (const backup::Generation& each : history.generations) AddRowsOf(each, each_keyspace, table.rows);
   session.PrintTable(std::move(table));

@@ -22,20 +22,21 @@ bool MayHoldOldCopies(const ClusterInfo& info, const NodeStatus& node) {
   return info.active_layouts != 1 || !std::ranges::all_of(info.keyspaces, is_everywhere);
 }
 
-// "up", "up, filling", "down 12s", "up, step sync", "given up".
-std::string StateText(const ClusterInfo& info, const NodeStatus& node) {
+// "up", "up, refilling", "down 12s", "up, step sync", "given up". A pipe gets the names of the JSON fields.
+std::string StateText(const ClusterInfo& info, const NodeStatus& node, bool piped) {
   if (node.given_up) return "given up";  // what it last said of itself no longer matters
   std::string text = node.state;
   if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
   if (!node.step.empty()) text += ", step " + node.step;
   if (node.damaged) text += ", damaged";
-  if (node.filling) text += ", filling";
+  if (node.filling) text += piped ? ", filling" : ", refilling";
   if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
   if (node.layout_vote_lost) text += ", layout vote lost";
   if (MayHoldOldCopies(info, node)) text += ", may hold old copies";
-  if (!node.refuses_writes.empty()) text += ", refuses writes";
+  if (!node.refuses_writes.empty()) text += piped ? ", refuses writes" : ", read-only";
   if (node.compactions_stopped) text += ", compactions stopped";
-  if (!node.stop_claimed_by.empty()) text += ", stop claimed by " + node.stop_claimed_by;
+  if (!node.stop_claimed_by.empty())
+    text += (piped ? ", stop claimed by " : ", may stop for ") + node.stop_claimed_by;
   return text;
 }
 
@@ -58,8 +59,8 @@ Cell StateCell(const Session& session, const ClusterInfo& info, const NodeStatus
   const Colour colour = state.severity == health::Severity::kUnavailable ? Colour::kRed
                         : state.severity == health::Severity::kWarning   ? Colour::kYellow
                                                                          : Colour::kNone;
-  const std::string all = StateText(info, node);
-  return TextCell(session.wide && node.member ? all : state.word, all, colour);
+  const std::string shown = session.wide && node.member ? StateText(info, node, /*piped=*/false) : state.word;
+  return TextCell(shown, StateText(info, node, /*piped=*/true), colour);
 }
 
 // Of more than `most`, those that are simply up are left out first.

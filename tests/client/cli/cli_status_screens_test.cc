@@ -239,6 +239,16 @@ Last complete backup: 2h ago
 )");
 }
 
+TEST_F(StatusScreen, AWideScreenHasTheWordsOfANarrowOne) {
+  cluster.facts(2).set_filling(true);
+  cluster.facts(2).set_refuses_writes("the disk is full");
+  cluster.facts(2).set_stop_claimed_by("ann");
+  EXPECT_THAT(Shown(/*terminal=*/true, /*wide=*/true),
+              testing::HasSubstr(" up, refilling, read-only, may stop for ann "));
+  EXPECT_THAT(Shown(/*terminal=*/false),
+              testing::HasSubstr(" up, filling, refuses writes, stop claimed by ann "));
+}
+
 TEST_F(StatusScreen, ThreeHundredNodesFitAScreenUnlessWide) {
   cluster = MadeUpCluster(300);
   for (int number = 200; number <= 300; number += 10) cluster.Kill(number);

@@ -165,7 +165,7 @@ class OnOneCluster(unittest.TestCase):
 
     def test_tables_fit_a_terminal(self):
         for words, shown in ((["locate", "greeting"], r"primary +node-2 "),
-                             (["backups", "list", f"{self.cluster.directory}/backups", "--keyspaces"], r"POINT-IN-TIME(?s:.*)\d (Ki)?B"),
+                             (["backups", "list", f"{self.cluster.directory}/backups", "--keyspaces"], r"CONSISTENT(?s:.*)\d (Ki)?B"),
                              (["bench", "--keys", "5", "--seconds", "0.1", "--histogram"], r"Latency +\d+\.\d+ ms")):
             with contextlib.closing(Terminal([GYRE, *words], shell_of(self.cluster).environment)) as terminal:
                 text, code = terminal.read()
