@@ -77,7 +77,7 @@ class GYRE_EXPORT Maps {
 };
 
 /// The sets of one keyspace. A removed member stays removed, whatever happens to the others. If one client
-/// adds a member while another removes it, the add wins.
+/// adds a member while another removes it, the add wins, unless the remove has seen an overlapping add.
 ///
 ///     absl::StatusOr<gyre::Sets> carts = gyre::Sets::Open(client, {.keyspace = "shop"});
 ///     absl::Status added = carts->Add("cart7", "milk");
