@@ -29,10 +29,25 @@ void Supersede(std::vector<SupersededWrite>& list, const WriteId& id, const Dot&
   }
 }
 
+// A put can have both a plain attempt and a marked one: if a restarted program repeats it, or during an
+// upgrade. The plain one may come last, and replace the other. If the put then counted as superseded, its
+// floor would leave the key without any value. So only a later write can supersede a plain version.
+//
+// The stored format cannot keep the id beside the version. Whether the list ends up with that id therefore
+// depends on the order of merges. The replicas still converge, on the state that has it.
+void ForgetEarlierSupersession(Record& record) {
+  const auto plain = std::ranges::find(record.versions, FloorOf(record.seen), &Version::dot);
+  if (plain == record.versions.end()) return;
+  std::erase_if(record.superseded, [&](const SupersededWrite& entry) {
+    return entry.write_id == plain->write_id && entry.by <= plain->dot;
+  });
+}
+
 // Each retried version that goes leaves its dot, whatever it went for: so `by` does not depend on the order
 // of merges.
 void DropSuperseded(Record& record) {
   if (record.superseded.empty()) return;
+  ForgetEarlierSupersession(record);
   std::erase_if(record.versions, [&](const Version& version) {
     if (!IsSuperseded(record.superseded, version.write_id)) return false;
     if (version.retried) Supersede(record.superseded, version.write_id, version.dot);
@@ -165,8 +180,9 @@ void ApplyPut(Record& record, Version version, const CausalContext* context, Con
   if (context != nullptr) record.seen.Join(context->seen);
   record.seen.Add(version.dot);
   DropBelowFloor(record, version.dot);
-  if (dead || IsSuperseded(record.superseded, version.write_id)) return;
+  if (dead) return;
   record.versions.push_back(std::move(version));
+  DropSuperseded(record);  // Its context may have covered another attempt of it.
 }
 
 bool MayHaveLostToFloor(const VersionVector& seen, const Dot& write) {

@@ -399,6 +399,33 @@ TEST_F(ThreeReplicas, ADelayedPutWithAContextStaysDeadAfterAPlainPutHasReplacedI
   EXPECT_EQ(Read(), Values{"tea"});
 }
 
+// A restarted program repeats its put without `begun_ms`, so only the first attempt is plain.
+TEST_F(ThreeReplicas, ADelayedPlainPutDoesNotCancelItsOwnRetry) {
+  c.Put(kA, PutOf("tea"));
+  const PutCall milk = FirstAttempt(PutOf("milk"));
+  PutCall retry = milk;
+  retry.retry = true;
+  deaf = kA;
+  c.Put(kB, retry);
+  deaf.reset();
+  c.Run(Millis(10));
+  c.Put(kA, milk);
+  EXPECT_EQ(Read(), Values{"milk"});
+}
+
+TEST_F(ThreeReplicas, APlainPutStaysDeadAfterAContextHasReplacedItsLaterRetry) {
+  const PutCall milk = FirstAttempt(PutOf("milk"));
+  ReachOnly(kA, milk);
+  PutCall retry = milk;
+  retry.retry = true;
+  deaf = kA;
+  PutCall tea = PutOf("tea");
+  tea.context = c.Put(kB, retry);
+  c.Put(kB, tea);
+  deaf.reset();
+  EXPECT_EQ(Read(), Values{"tea"});
+}
+
 TEST_F(ThreeReplicas, ARestoredValueSurvivesAnEarlierPlainDelete) {
   c.Delete(kA, DeleteOf());
   PutCall restored = PutOf("milk");

@@ -168,9 +168,7 @@ std::vector<bool> History::Explaining(const Read& read, const Bits& shown) const
       const auto taken_away = [&](EventId other) {
         return explains[events_[other].number] && MayReplace(events_[other], event, read.rule);
       };
-      // If its retry was superseded, a late first attempt replaces the values, and adds none.
-      const bool may_be_dead = event.blind && !event.bounded;
-      if (event.is_delete || event.expires || may_be_dead || Has(shown, event.number) ||
+      if (event.is_delete || event.expires || Has(shown, event.number) ||
           std::ranges::any_of(events, taken_away)) {
         explains[event.number] = more = true;
       }
