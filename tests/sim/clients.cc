@@ -337,11 +337,15 @@ void Clients::NoteOrder(EventId write, const WriteResult& written) {
 
 void Clients::CheckNoOlder(const History::Read& read, const GetResult& get) {
   if (!strict_ || world_.regions() || read.spoiled || read.r < Majority(read.n)) return;
-  const uint32_t keyspace = (*FindKeyspace(cluster_.view(), read.key.keyspace))->id;
-  const CausalContext context = DecodeContext(get.context, keyspace, read.key.name).value_or(CausalContext{});
-  if (std::string sentence = history_.CheckNoOlder(read, context.seen, cluster_.invariants().highest_cut());
-      !sentence.empty())
-    world_.Violated(sentence);
+  const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
+  const std::string& key = read.key.name;
+  const CausalContext context = DecodeContext(get.context, keyspace.id, key).value_or(CausalContext{});
+  const std::string row_key = MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key).value, key);
+  const auto rotten =
+      std::ranges::count_if(cluster_.Nodes(), [&](SimNode* node) { return node->IsRotten(row_key); });
+  const std::string sentence = history_.CheckNoOlder(read, context.seen, cluster_.invariants().highest_cut(),
+                                                     static_cast<int>(rotten));
+  if (!sentence.empty()) world_.Violated(sentence);
 }
 
 void Clients::Describe(History::Read& read, const GroupCall& call) {

@@ -132,8 +132,9 @@ class History {
   // A write was acknowledged by a majority. `round` describes that majority as if it had been read.
   void Ordered(EventId id, const Read& round);
   // For a get of a majority that has passed Check, with the vector of its context. Writes up to `cut` may
-  // have been garbage-collected.
-  std::string CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut);
+  // have been garbage-collected. On `rotten` disks the row is unreadable: those copies are lost already,
+  // although their nodes may have answered from a cache.
+  std::string CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut, int rotten);
   void NoteUnbounded(EventId id) { events_[id].bounded = false; }
 
   const Event& event(EventId id) const { return events_[id]; }

@@ -43,7 +43,7 @@ std::string History::CheckOrder(const Read& read, const std::vector<const Event*
   return {};
 }
 
-std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut) {
+std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut, int rotten) {
   constexpr size_t kGetsKept = 8;
   std::deque<Get>& gets = last_gets_[read.key];
   for (const Get& earlier : gets) {
@@ -56,7 +56,7 @@ std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, u
     }
   }
   if (gets.size() == kGetsKept) gets.pop_front();
-  gets.push_back({{.start = read.start, .acked = read.end, .w = Majority(read.n)}, seen});
+  gets.push_back({{.start = read.start, .acked = read.end, .w = Majority(read.n), .lost = rotten}, seen});
   return {};
 }
 

@@ -153,6 +153,10 @@ void SimNode::Rot() {
   world_.Trace(name_, [&] { return "cannot read " + std::to_string(rotten_.size()) + " rows any more"; });
 }
 
+bool SimNode::IsRotten(const std::string& row_key) {
+  return rotten() && absl::IsDataLoss(engine_.Get(Table::kRows, row_key).status());
+}
+
 void SimNode::RebuildStore() {
   if (alive()) Crash();
   world_.Trace(name_, [] { return std::string("rebuilds its store"); });

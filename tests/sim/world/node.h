@@ -61,6 +61,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   }
   void MarkDamageAccepted();  // in the store that was just rebuilt
   bool rotten() const { return !rotten_.empty(); }
+  bool IsRotten(const std::string& row_key);
   // Crashes, and starts with a store of all that can be read of the old one, which fills.
   void RebuildStore();
   // What a snapshot of its machine would hold now: the store and the identity.
