@@ -262,6 +262,10 @@ Micros Play(World& world, const Options& options) {
   for (const bool deletes : {false, true}) {
     if (!world.ok()) break;
     world.RunUntil(world.now() + kCalm);
+    // A later vote may have completed a forced plan whose proposer had crashed.
+    if (std::ranges::any_of(cluster.Members(), [&](SimNode* node) { return cluster.IsGone(node->id()); }))
+      AwaitSettled(world, cluster, person);
+    if (!world.ok()) break;
     SetClocksRightIfSplit(world, cluster);
     registers.AskAll(deletes);
   }
