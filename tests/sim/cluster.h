@@ -59,6 +59,9 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Every node knows the newest layout, no data moves, and nothing is left where it does not belong. Else a
   // sentence.
   std::string Unsettled();
+  // If a majority has lost its stores since the newest layout was chosen, no disk may have it any more. If
+  // the nodes have then agreed on another one, view() becomes that. Returns whether it has.
+  bool ForgetLostLayout();
   std::string Progress();
 
   // Lasting losses: cluster_losses.cc.
@@ -319,6 +322,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::shared_ptr<const View> complete_;
   std::function<void()> lost_ = [] {};
   std::function<void()> registers_lost_ = [] {};
+  int stores_lost_before_view_ = 0;
 };
 
 // Of a keyspace: half of them have none.

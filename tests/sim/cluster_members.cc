@@ -39,7 +39,10 @@ const View& Cluster::view() {
   for (size_t i = 0; i < controls_.size(); ++i) {
     if (!controls_[i]->running() || controls_[i]->layouts().view == nullptr || dead_.contains(i)) continue;
     const Layouts& layouts = controls_[i]->layouts();
-    if (layouts.view->layout.epoch > view_->layout.epoch) view_ = layouts.view;
+    if (layouts.view->layout.epoch > view_->layout.epoch) {
+      view_ = layouts.view;
+      stores_lost_before_view_ = stores_lost_;
+    }
     const auto& complete = layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view;
     // The old placement keeps its epoch when it gets a new keyspace.
     const auto age = [](const View& of) { return std::pair(of.layout.epoch, of.layout.keyspace_ids_used); };
@@ -50,6 +53,21 @@ const View& Cluster::view() {
   if (view_->layout.given_up.size() != given_up) NoticeGivenUp();
   ever_moved_ = ever_moved_ || view_->layout.fence > 0;
   return *view_;
+}
+
+bool Cluster::ForgetLostLayout() {
+  if (stores_lost_ - stores_lost_before_view_ < Majority(view_->layout.voters.size())) return false;
+  std::shared_ptr<const View> agreed;
+  for (SimNode* node : Living()) {
+    const SimControl& control = Control(*node);
+    if (!control.running() || control.layouts().view == nullptr || control.layouts().moving()) return false;
+    if (agreed != nullptr && agreed->digest != control.layouts().view->digest) return false;
+    agreed = control.layouts().view;
+  }
+  if (agreed == nullptr || agreed->digest == view_->digest) return false;
+  complete_ = view_ = agreed;
+  stores_lost_before_view_ = stores_lost_;
+  return true;
 }
 
 const View& Cluster::CompleteView() {

@@ -120,6 +120,7 @@ void AwaitSettled(World& world, Cluster& cluster, Operator& person) {
     person.Look();
     world.RunUntil(world.now() + kEach);
   }
+  if (world.ok() && cluster.ForgetLostLayout()) return AwaitSettled(world, cluster, person);
   if (world.ok()) world.Violated("the layouts do not settle: " + cluster.Unsettled());
 }
 
