@@ -8,6 +8,7 @@
 #include <rocksdb/table_properties.h>
 #include <sys/resource.h>
 
+#include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_pressure.h"
 #include "storage/time/steady_now.h"
@@ -38,6 +39,7 @@ std::optional<int> LevelOf(const rocksdb::ColumnFamilyMetaData& files, const std
 Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
     : path_(std::move(path)),
       db_(*opened.db),
+      families_(opened.families),
       merging_(*opened.merging),
       blobs_(*opened.blobs),
       governor_(opened),
@@ -102,6 +104,7 @@ void Sweeper::Loop() {
     sweeping_ = false;
     garbage_.Save();
     CompactAllNow();
+    TrimBlockCache(db_, families_);
     if (!by_itself_ || merging_.stopped()) continue;
     if (const Engine::Space space = ticks_.space(); space.free_bytes < space.budget.puts)
       rest_until_ = std::min(rest_until_, SteadyNow() + kAgainAfterFailure);

@@ -6,7 +6,7 @@
 // where deletions meet the values. So it rewrites about three bytes for each byte that comes back. It rests
 // longer after a sweep that found little, as when ordinary compactions were quicker.
 //
-// The Compactor carries that out. The sweeper's thread also runs the LowDiskReclaimer.
+// The Compactor carries that out. The sweeper's thread also runs the LowDiskReclaimer and TrimBlockCache.
 //
 // When it has nothing else to do, it makes reads cheaper. It merges level 0 while the store is quiet, and it
 // rewrites the files of earlier releases, whose indexes are not partitioned.
@@ -76,6 +76,7 @@ class Sweeper {
 
   const std::string path_;
   rocksdb::DB& db_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   Merging& merging_;
   BlobSweeper& blobs_;
   Governor governor_;

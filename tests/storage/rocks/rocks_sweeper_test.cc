@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "storage/rocks/compaction/rocks_garbage.h"
+#include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_versions.h"
 #include "tests/storage/at_once.h"
@@ -23,6 +24,9 @@ constexpr size_t kSweptValueBytes = 100'000;  // 40 MB in all
 
 class RocksSweeper : public testing::Test {
  protected:
+  explicit RocksSweeper(size_t cache_bytes = 1 << 20)
+      : world_({.cache_bytes = cache_bytes, .write_buffer_bytes = 16 << 20, .file_bytes = 2 << 20}) {}
+
   void Write(int row, RecordBytes after) {
     const std::string key = RowKeyOf(row);
     const RowWrite write = {key, *store_->ReadRow(key), std::move(after)};
@@ -87,10 +91,37 @@ class RocksSweeper : public testing::Test {
     return TidyUntil([&] { return world_.engine().CompactionEnded().value_or(false); });
   }
 
-  RocksWorld world_{{.cache_bytes = 1 << 20, .write_buffer_bytes = 16 << 20, .file_bytes = 2 << 20}};
+  RocksWorld world_;
   Engine::Space space_;
   std::optional<Store> store_{std::in_place, world_.engine()};
 };
+
+struct RocksSweeperWithLargeCache : RocksSweeper {
+  RocksSweeperWithLargeCache() : RocksSweeper(1 << 30) {}
+
+  // Each row ends up in a new file, and its block in the cache.
+  void RewriteAndRead(int rows, const RecordBytes& value) {
+    for (int row = 0; row < rows; ++row) Write(row, value);
+    ASSERT_TRUE(Compact());
+    for (int row = 0; row < rows; ++row) ASSERT_TRUE(store_->ReadRow(RowKeyOf(row)).ok());
+  }
+  uint64_t CachedBytes() { return world_.engine().EstimateSize().cached_bytes; }
+};
+
+TEST_F(RocksSweeperWithLargeCache, BlocksOfDeletedFilesLeaveTheCache) {
+  constexpr int kRows = 40;
+  std::mt19937_64 random(1);
+  for (int round = 0; round < 10; ++round) RewriteAndRead(kRows, RandomValue(random));
+  TidyRounds();
+  EXPECT_LT(CachedBytes(), 2 * (kRows + 1) * kSweptValueBytes + kSpareCacheBytes);
+}
+
+TEST_F(RocksSweeperWithLargeCache, BlocksOfLiveFilesStayHoweverWellTheyCompress) {
+  RewriteAndRead(kSweptRows, Bytes(std::string(kSweptValueBytes, 'x')));
+  ASSERT_LT(BytesOf(".sst"), kSweptRows * kSweptValueBytes / 10);
+  TidyRounds();
+  EXPECT_GT(CachedBytes(), kSweptRows * kSweptValueBytes);
+}
 
 TEST_F(RocksSweeper, TheSpaceOfErasedRowsComesBackByItself) {
   Fill();
