@@ -2,7 +2,8 @@
 //
 // Pure values: no clock, no I/O. Merge is commutative, associative and idempotent, and equal records have
 // equal canonical bytes (storage/format/record_codec.h). Replicas exchange whole records, never a lone
-// version: a vector with gaps would break associativity.
+// version: a vector with gaps would break associativity. ForgetEarlierSupersession, in record.cc, is the one
+// exception to that law.
 //
 // A put or delete without a context is *plain*. It replaces every version with a lower dot, even one that its
 // coordinator has not seen. To show that, its dot names a *plain actor*. The highest such dot in a record's
@@ -101,8 +102,9 @@ struct CausalContext {
 
 // Keeps a version that both hold, or that one holds and the other's vector does not cover; joins the vectors;
 // drops versions whose write id was superseded (a retried version that the other's vector covers is the news
-// of that: its own dot then stands for what superseded it), and those below the floor. Under kLastWriteWins
-// only the version with the highest dot of the joined vectors survives; if that dot is a delete's, none does.
+// of that: its own dot then stands for what superseded it), and those below the floor. Only a later dot can
+// supersede the id of a plain version. Under kLastWriteWins only the version with the highest dot of the
+// joined vectors survives; if that dot is a delete's, none does.
 Record Merge(const Record& a, const Record& b, ConflictRule rule = ConflictRule::kSiblings);
 
 // Adds `version` to `record`, dropping what `context` covers; with context == nullptr drops everything that
