@@ -69,8 +69,8 @@ struct PutOptions {
   /// A program that must not repeat a put after its own crash saves a write id and the time of day before it
   /// sends the put. After the crash it makes the put again with `write_id`, `may_have_been_sent` and
   /// `first_sent_at_ms`. Then the put happens once, or the outcome is unknown because the nodes have
-  /// forgotten. Without `first_sent_at_ms`, a put that they have forgotten happens again
-  /// (docs/using/consistency.md, "Retries").
+  /// forgotten. Without `first_sent_at_ms`, a put that they have forgotten happens again. An attempt that was
+  /// still under way at the crash can also take effect later (docs/using/consistency.md, "Retries").
   std::string write_id = {};
   bool may_have_been_sent = false;  ///< an earlier process may have sent this put; see write_id
   std::optional<std::chrono::milliseconds> timeout = {};
