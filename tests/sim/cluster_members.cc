@@ -56,7 +56,8 @@ const View& Cluster::view() {
 }
 
 bool Cluster::ForgetLostLayout() {
-  if (stores_lost_ - stores_lost_before_view_ < Majority(view_->layout.voters.size())) return false;
+  const int lost = stores_lost_ - stores_lost_before_view_;
+  if (std::cmp_less(lost, Majority(view_->layout.voters.size()))) return false;
   std::shared_ptr<const View> agreed;
   for (SimNode* node : Living()) {
     const SimControl& control = Control(*node);
