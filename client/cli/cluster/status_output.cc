@@ -36,7 +36,7 @@ std::string StateText(const ClusterInfo& info, const NodeStatus& node, bool pipe
   if (!node.refuses_writes.empty()) text += piped ? ", refuses writes" : ", read-only";
   if (node.compactions_stopped) text += ", compactions stopped";
   if (!node.stop_claimed_by.empty())
-    text += (piped ? ", stop claimed by " : ", may stop for ") + node.stop_claimed_by;
+    text += (piped ? ", stop claimed by " : ", may stop, reserved by ") + node.stop_claimed_by;
   return text;
 }
 

@@ -244,7 +244,7 @@ TEST_F(StatusScreen, AWideScreenHasTheWordsOfANarrowOne) {
   cluster.facts(2).set_refuses_writes("the disk is full");
   cluster.facts(2).set_stop_claimed_by("ann");
   EXPECT_THAT(Shown(/*terminal=*/true, /*wide=*/true),
-              testing::HasSubstr(" up, refilling, read-only, may stop for ann "));
+              testing::HasSubstr(" up, refilling, read-only, may stop, reserved by ann "));
   EXPECT_THAT(Shown(/*terminal=*/false),
               testing::HasSubstr(" up, filling, refuses writes, stop claimed by ann "));
 }
