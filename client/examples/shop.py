@@ -6,10 +6,11 @@ It needs these keyspaces:
     gyre keyspace create carts
     gyre keyspace create prices
     gyre keyspace create orders --partition-until /
-    gyre keyspace create exact --conflict linearizable    # sessions, rate limits and stock
+    gyre keyspace create exact --conflict linearizable    # sessions, rate limits, checkouts and stock
 
-Its routes are POST /login/USER, POST /logout, GET /products, PUT /cart/PRODUCT/COUNT, POST /checkout and
-GET /orders. All but the first need the header Session.
+Its routes are POST /login/USER, POST /logout, GET /products, PUT /cart/PRODUCT/COUNT, POST /checkout/FORM
+and GET /orders. All but the first need the header Session. FORM is a random id that the browser chooses when
+it shows the checkout form, so that a double click sends the same id twice.
 """
 
 import http.client
@@ -145,8 +146,10 @@ def list_products() -> Any:
             for (product, price), result in zip(known.items(), reply["results"])}
 
 
-def check_out(user: str) -> Any:
+def check_out(user: str, form: str) -> Any:
     """Takes the stock first, so that a crash can lose some stock, but never sells what is not there."""
+    if add(f"checkout/{user}/{form}", 1, highest=1, ttl="1h")[0] == 409:
+        raise Refused(409, "this order was already submitted")
     cart, context = read_cart(user)
     if not cart:
         raise Refused(409, "the cart is empty")
@@ -187,8 +190,8 @@ def route(method: str, path: list[str], session: str) -> Any:
             return list_products()
         case "PUT", ["cart", product, count] if count.isdecimal():
             return put_in_cart(user_of(session), product, int(count))
-        case "POST", ["checkout"]:
-            return check_out(user_of(session))
+        case "POST", ["checkout", form]:
+            return check_out(user_of(session), form)
         case "GET", ["orders"]:
             return last_orders(user_of(session))
     raise Refused(404, "there is no such route")

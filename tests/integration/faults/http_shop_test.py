@@ -41,7 +41,11 @@ class User:
         assert set(products) == set(STOCK), products
         for product in self.random.sample(sorted(set(STOCK) - {"rare"}), 2):
             self.ask("PUT", f"/cart/{product}/{self.random.randint(1, 3)}", session)
-        self.orders.append(self.ask("POST", "/checkout", session))
+        checkout = ("POST", f"/checkout/{len(self.orders)}", session, (200, 409))
+        second_click = pool.submit(self.ask, *checkout, other_device)
+        orders = list(filter(None, [self.ask(*checkout), second_click.result()]))
+        assert len(orders) == 1, orders
+        self.orders += orders
         assert self.ask("GET", "/orders", session) == self.orders[:-11:-1]
         racing = pool.submit(self.ask, "GET", "/products", session, (200, 401), other_device)
         self.ask("POST", "/logout", session)
@@ -95,7 +99,7 @@ class Shop(unittest.TestCase):
             session = user.ask("POST", "/login/" + user.name)
             for product in ("product0", "rare"):
                 user.ask("PUT", f"/cart/{product}/1", session)
-            user.orders += filter(None, [user.ask("POST", "/checkout", session, (200, 409))])
+            user.orders += filter(None, [user.ask("POST", "/checkout/last", session, (200, 409))])
         with concurrent.futures.ThreadPoolExecutor(USERS) as pool:
             list(pool.map(buy, self.users))
 
