@@ -3,8 +3,10 @@
 
 namespace gyre {
 
-// Large pages, kept for a while: page faults are dear on virtual machines.
-inline constexpr char kAllocatorSettings[] =
-    "thp:always,metadata_thp:always,dirty_decay_ms:30000,muzzy_decay_ms:30000,narenas:4";
+// Freed pages are kept for a while, because page faults are expensive on virtual machines.
+//
+// Huge pages are off. When jemalloc has returned part of one, the kernel's khugepaged fills it up again. A
+// node's memory would then grow for hours towards all the address space that it has ever used.
+inline constexpr char kAllocatorSettings[] = "thp:never,dirty_decay_ms:30000,muzzy_decay_ms:30000,narenas:4";
 
 }  // namespace gyre
