@@ -44,7 +44,9 @@ endfunction()
 function(gyre_choose_rpc_pch target)
   get_property(level TARGET ${target} PROPERTY GYRE_LEVEL)
   gyre_define_rpc_pch("${level}")
-  target_precompile_headers(${target} REUSE_FROM ${pch})
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)  # CMake would warn
+    target_precompile_headers(${target} REUSE_FROM ${pch})
+  endif()
   target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # a compiler that refuses it only takes longer
 endfunction()
 

@@ -100,7 +100,9 @@ function(gyre_use_test_pch name)
     gyre_test_program(${pch} ${PROJECT_BINARY_DIR}/${pch}.cc)
     target_precompile_headers(${pch} PRIVATE ${headers})
   endif()
-  target_precompile_headers(${name} REUSE_FROM ${pch})
+  if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)  # CMake would warn
+    target_precompile_headers(${name} REUSE_FROM ${pch})
+  endif()
   target_compile_options(${name} PRIVATE -Wno-error=invalid-pch)
 endfunction()
 
