@@ -42,7 +42,7 @@ void TakeOver::Release(MembershipOutbox& out) {
 
 void TakeOver::Ask(Now now, const LayoutChange& change, MembershipOutbox& out) {
   Answer(absl::UnknownError("outcome unknown: another take-over was asked for meanwhile"), out);
-  asked_ = change;
+  asked_.emplace(change);  // g++ 16 misreads an assignment of the variant as freeing the stack.
   Begin(now, std::get<LayoutChange::TakeOver>(change.what).kept, /*above_round=*/0, out);
 }
 
