@@ -82,9 +82,7 @@ absl::Status CheckZoneName(Invocation& invocation) {
   if (IsNewNode(invocation.config.node.data_dir)) return absl::InvalidArgumentError(problem);
   invocation.warnings.push_back(problem + "; correct it, because a new node would not start with it");
   // Peers cannot parse gossip that holds invalid UTF-8. A member keeps the zone that the layout gives it.
-  if (!IsUtf8(zone))
-    std::ranges::replace_if(
-        zone, [](unsigned char byte) { return byte >= 0x80; }, '?');
+  if (!IsUtf8(zone)) std::ranges::replace_if(zone, [](unsigned char byte) { return byte >= 0x80; }, '?');
   return absl::OkStatus();
 }
 

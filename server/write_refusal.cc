@@ -20,8 +20,7 @@ bool MayBeARefusal(const Outbox::Reply& reply) {
 std::string RefusalOf(const absl::Status& health) { return FitForGossip(std::string(health.message())); }
 
 std::string FitForGossip(std::string text) {
-  std::ranges::replace_if(
-      text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
   // A long path takes the middle; the system's own words stand near the end.
   constexpr size_t kMax = NodeInfoValue::kTextBytesMax;
   constexpr size_t kBegin = 100;

@@ -29,7 +29,7 @@ struct Profile {
 // All but the endpoints, by the names of their flags.
 struct ProfileText {
   const char* name;
-  std::string Profile::*text;
+  std::string Profile::* text;
 };
 inline constexpr ProfileText kProfileTexts[] = {
     {"ca", &Profile::ca},           {"cert", &Profile::cert},

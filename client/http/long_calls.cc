@@ -104,7 +104,7 @@ void LongCalls::Tick() {
   callers.reserve(running_.size());
   for (const Running& running : running_) callers.push_back(running.caller.AsPolled());
   poll(callers.data(), callers.size(), /*timeout=*/0);
-  for (auto caller = callers.begin(); Running & running : running_) {
+  for (auto caller = callers.begin(); Running& running : running_) {
     if ((caller++)->revents != 0) running.stop.request_stop();
     running.stream.WriteIfIdle(kHeartbeat, "{\"event\":\"heartbeat\"}\n");
   }

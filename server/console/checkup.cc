@@ -75,7 +75,7 @@ int64_t Checkup::UndisturbedMs(const v1::Node& node) const {
   return LastingMs(node, "undisturbed").value_or(0);
 }
 
-std::string Checkup::KeysThatAre(double Quorums::*part) const {
+std::string Checkup::KeysThatAre(double Quorums::* part) const {
   std::set<double> parts;
   for (const Quorums& each : quorums) {
     if (each.*part > 0) parts.insert(each.*part);

@@ -51,7 +51,7 @@ struct Checkup {
   int64_t UndisturbedMs(const v1::Node& node) const;
 
   // "25% of the keys in keyspace default", or empty if `part` is 0 in all keyspaces.
-  std::string KeysThatAre(double Quorums::*part) const;
+  std::string KeysThatAre(double Quorums::* part) const;
   // "keyspaces a and b", or empty.
   std::string KeyspacesWhere(absl::FunctionRef<bool(const Quorums&)> holds) const;
 

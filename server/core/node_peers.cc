@@ -52,9 +52,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
               return ahead_.push_back(std::move(input));
             coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
           },
-          [&](peer::CancelPoll&) {
-            feed_.Cancel(turn, {from, op});
-          },
+          [&](peer::CancelPoll&) { feed_.Cancel(turn, {from, op}); },
           [&](peer::ForwardReply& reply) {
             if (!is_for_call) return router_.OwnerOf(op).OnForwardReply(turn, from, op, reply.result);
             coordinator_.ForwardReply(turn, from, op, std::move(reply.result));

@@ -16,7 +16,7 @@ namespace {
 
 void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   using Kind = Metrics::Kind;
-  const auto from = [&](const char* place, uint64_t NodeNumbers::*reads) {
+  const auto from = [&](const char* place, uint64_t NodeNumbers::* reads) {
     metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
                         "Row reads, by source. A read that a memtable or Bloom filter answers counts as "
                         "\"block_cache\". One that the page cache answers counts as \"disk\".",

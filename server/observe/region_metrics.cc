@@ -97,7 +97,7 @@ void AddRegionMetrics(Metrics& metrics, const MeasuredParts& parts) {
   const auto gauge = [&](const char* name, const char* help, std::function<Metrics::Samples()> read) {
     metrics.AddFamily(Metrics::Kind::kGauge, name, help, std::move(read), /*hidden_if_empty=*/true);
   };
-  const auto by_region = [&](uint64_t PeerRegion::*number) {
+  const auto by_region = [&](uint64_t PeerRegion::* number) {
     return [parts, number] {
       Metrics::Samples samples;
       for (const auto& [name, region] : PeerRegionsOf(parts))

@@ -23,7 +23,7 @@ namespace {
 // What a setting was given as, and where.
 struct Given {
   std::string text;
-  std::string where;  // "default", "gyred.toml:7", "environment GYRE_…", "flag --…"
+  std::string where;                         // "default", "gyred.toml:7", "environment GYRE_…", "flag --…"
   std::vector<std::string> item_where = {};  // of each text of a list, where that is known
 };
 constexpr char kByDefault[] = "default";                  // as Given::where

@@ -20,7 +20,7 @@ std::string NameOf(uid_t user) {
 
 // nullopt: it is ours, or cannot be asked.
 std::optional<std::string> IfForeign(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   if (stat(path.c_str(), &file) != 0 || file.st_uid == geteuid()) return std::nullopt;
   return path + " belongs to " + NameOf(file.st_uid) + ", and this process runs as " + NameOf(geteuid());
 }

@@ -11,7 +11,7 @@ namespace gyre {
 
 StorePlace::StorePlace(std::string path)
     : path_(std::move(path)), file_(path_ + "/IDENTITY"), open_(open(file_.c_str(), O_RDONLY | O_CLOEXEC)) {
-  struct stat opened {};
+  struct stat opened{};
   if (open_ >= 0 && fstat(open_, &opened) == 0) device_and_inode_.emplace(opened.st_dev, opened.st_ino);
 }
 
@@ -20,14 +20,14 @@ StorePlace::~StorePlace() {
 }
 
 absl::Status StorePlace::Check() const {
-  struct stat there {};
+  struct stat there{};
   const bool found = stat(file_.c_str(), &there) == 0;
   // What cannot be asked just now says nothing.
   if (!found && errno != ENOENT && errno != ENOTDIR) return absl::OkStatus();
   if (found && device_and_inode_ == std::pair<uint64_t, uint64_t>(there.st_dev, there.st_ino))
     return absl::OkStatus();
   // An overlay file system may give an open file new numbers.
-  struct stat opened {};
+  struct stat opened{};
   if (open_ < 0 || fstat(open_, &opened) != 0) return absl::OkStatus();
   if (found && there.st_ino == opened.st_ino && there.st_dev == opened.st_dev) return absl::OkStatus();
   return absl::UnavailableError("the store in " + path_ + " was " +

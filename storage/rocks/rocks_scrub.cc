@@ -31,7 +31,7 @@ class DirectFile {
       file_ = open(path_.c_str(), O_RDONLY | O_CLOEXEC);
       if (file_ >= 0) posix_fadvise(file_, 0, 0, POSIX_FADV_DONTNEED);
     }
-    struct stat found {};
+    struct stat found{};
     if (file_ < 0 || fstat(file_, &found) != 0) Refused(errno);
     size_ = static_cast<uint64_t>(found.st_size);
   }

@@ -217,8 +217,7 @@ TEST(CasesD, Case42_LargeValuesAreRepairedInBoundedMemory) {
   const auto record_of = [&](int i) { return RecordOf(value, static_cast<uint64_t>(i)); };
   for (const size_t node : {0, 2}) {
     const int first = node == 0 ? 0 : kRows;
-    Load(
-        cluster, node, kRows, [&](int i) { return CrowdedRowKey(first + i); }, record_of);
+    Load(cluster, node, kRows, [&](int i) { return CrowdedRowKey(first + i); }, record_of);
   }
   for (size_t node = 0; node < 3; ++node) cluster.node(node).SetCommitMax(Seconds(1));
   OnTheirWay on_their_way(cluster);

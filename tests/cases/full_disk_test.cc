@@ -68,8 +68,7 @@ TEST_F(FullDisk, APutDoesNotJoinTheRoundOfADelete) {
   hold = [](size_t, size_t, const Message& message) {
     return std::holds_alternative<peer::Vote>(message.body);
   };
-  cluster.AskLater(
-      a, DeleteCall{.keyspace = "r", .key = "k"}, [](const CallResult&) {}, Seconds(5));
+  cluster.AskLater(a, DeleteCall{.keyspace = "r", .key = "k"}, [](const CallResult&) {}, Seconds(5));
   ASSERT_TRUE(cluster.RunUntil([&] { return !held.empty(); }));
   PutLater(a, "newer");
   cluster.Run(Millis(10));

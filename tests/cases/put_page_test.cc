@@ -139,8 +139,7 @@ TEST_F(PutPageTest, WrongRowsChangeNothing) {
 TEST_F(PutPageWithSpareTest, ARebalanceEndsItAndRefusesTheNext) {
   LosePages();
   absl::Status status;
-  cluster.AskLater(
-      0, page, [&](const CallResult& result) { status = result.status; }, Seconds(30));
+  cluster.AskLater(0, page, [&](const CallResult& result) { status = result.status; }, Seconds(30));
   cluster.Run(Millis(100));
   cluster.BeginMove(cluster.WithMembers({0, 1, 2, 3}));
   ASSERT_TRUE(cluster.RunUntil([&] { return absl::IsUnknown(status); }, Seconds(1)));

@@ -60,8 +60,7 @@ struct RepairOfAPartition : testing::Test {
     const auto row_key_of = [&](int i) { return RowOf(i); };
     for (size_t node = 0; node < 3; ++node)
       SetRows(cluster, node, node == 0 ? kRows - 1 : kRows, row_key_of, YoungRecord("old", 1));
-    SetRows(
-        cluster, 1, 3, [&](int i) { return RowOf(i * 11'111); }, YoungRecord("new", 2));
+    SetRows(cluster, 1, 3, [&](int i) { return RowOf(i * 11'111); }, YoungRecord("new", 2));
   }
 };
 
@@ -97,8 +96,7 @@ TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyForAMomentIsNotListed) {
 // By then only a row in the middle differs, as if another write were in flight.
 TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyAtTheSecondComparisonIsLeftToALaterOne) {
   const auto write = [&](size_t node, int row) {
-    SetRows(
-        cluster, node, 1, [&](int) { return RowOf(row); }, YoungRecord("newer", 3));
+    SetRows(cluster, node, 1, [&](int) { return RowOf(row); }, YoungRecord("newer", 3));
   };
   cluster.Quiesce();
   const uint64_t listed_before = RowsListed(cluster);

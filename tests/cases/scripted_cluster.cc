@@ -368,8 +368,7 @@ void ScriptedCluster::AskLater(size_t node, Call call, Done done, Micros timeout
 
 CallResult ScriptedCluster::Ask(size_t node, Call call, Micros timeout) {
   std::optional<CallResult> answer;
-  AskLater(
-      node, std::move(call), [&](const CallResult& result) { answer = result; }, timeout);
+  AskLater(node, std::move(call), [&](const CallResult& result) { answer = result; }, timeout);
   if (!RunUntil([&] { return answer.has_value(); }, timeout + Seconds(1))) {
     ADD_FAILURE() << "a call was not answered by its deadline";
     waiting_.erase(last_ticket_);

@@ -243,7 +243,9 @@ TEST_F(ClientTest, TheLastCopyEndsTheConnection) {
   const auto other = std::make_shared<MockConnection>(1);
   {
     const Client first(other, {.endpoints = {}});
-    { const Client copy = first; }
+    {
+      const Client copy = first;
+    }
     EXPECT_FALSE(other->ended);
   }
   EXPECT_TRUE(other->ended);

@@ -22,7 +22,7 @@ class Scrubs : public testing::Test, public Clock {
   // One row a leaf, or all in one.
   void Fill(int token_shift = 48) {
     std::vector<RowWrite> rows(kScrubbedRows);
-    for (uint64_t i = 0; RowWrite & row : rows)
+    for (uint64_t i = 0; RowWrite& row : rows)
       row = {MakeRowKey(1, i++ << token_shift, "k"), nullptr, Bytes("value")};
     ASSERT_TRUE(Store(world_.engine()).Commit(rows, {}, Durability::kDisk).ok());
     world_.Reopen();

@@ -27,8 +27,7 @@ class StallDetectorTest : public testing::Test {
   void SetUp() override { Pass(1s); }
 
   // Lets time pass, in which all threads beat that are not in `silent_`. `each` runs before every look.
-  Verdicts Pass(
-      std::chrono::milliseconds time, const std::function<void()>& each = [] {}) {
+  Verdicts Pass(std::chrono::milliseconds time, const std::function<void()>& each = [] {}) {
     for (; time > 0ms; time -= StallDetector::kLookEvery) {
       for (const Which thread : {kLane, kCommit, kControl}) {
         if (beats_[thread] && !silent_.contains(thread)) ++*beats_[thread];

@@ -43,7 +43,7 @@ TEST(SpaceBudget, AGrowingStoreIsWarnedOfFirstAndCanThenBeRepairedAndDeleted) {
     DiskFacts disk = RandomDisk(random);
     if (2 * disk.reserve_setting > disk.disk_bytes) continue;
     const auto free = [&] { return disk.disk_bytes - disk.store_bytes; };
-    const auto grow_until_below = [&](uint64_t SpaceBudget::*threshold) {
+    const auto grow_until_below = [&](uint64_t SpaceBudget::* threshold) {
       while (free() >= BudgetFor(disk).*threshold) disk.store_bytes += free() / 64;
     };
     disk.store_bytes = 0;

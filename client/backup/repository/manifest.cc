@@ -128,7 +128,7 @@ absl::StatusOr<ChunkTotals> WalkChunks(const Manifest& manifest, const OnDamage&
 }
 
 absl::StatusOr<PackList> ReadTrimList(ObjectStore& store, const Generation& generation,
-                                      std::string TrimLists::*list) {
+                                      std::string TrimLists::* list) {
   if (!generation.trimmed) return PackList();
   const std::string& sha256 = *generation.trimmed.*list;
   return ReadPart(store, TrimListName(generation.manifest, sha256), DecodePackList, sha256);

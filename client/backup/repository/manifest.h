@@ -76,7 +76,7 @@ absl::StatusOr<ChunkTotals> WalkChunks(const Manifest& manifest, const OnDamage&
 
 // The ids of the packs or pages that a trimmed generation uses. Empty for any other generation.
 absl::StatusOr<PackList> ReadTrimList(ObjectStore& store, const Generation& generation,
-                                      std::string TrimLists::*list);
+                                      std::string TrimLists::* list);
 
 // From its list, or from its pages if the list is damaged. REQUIRES: it is not from before 0.4.
 absl::StatusOr<PackList> PacksOf(ObjectStore& store, const Generation& generation);

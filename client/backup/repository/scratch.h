@@ -38,8 +38,7 @@ class Scratch {
   ~Scratch();
 
   // `sql` is a literal with one statement.
-  absl::Status Run(
-      const char* sql, Arguments arguments, absl::FunctionRef<void(Row)> visit = [](Row) {});
+  absl::Status Run(const char* sql, Arguments arguments, absl::FunctionRef<void(Row)> visit = [](Row) {});
 
  private:
   absl::Status Failure() const;

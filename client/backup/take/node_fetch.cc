@@ -36,7 +36,7 @@ class NodeFetch {
   }
 
   template <typename Field>
-  absl::Status Send(std::span<const ChunkIndex::Id> ids, Field ChunkRef::*field,
+  absl::Status Send(std::span<const ChunkIndex::Id> ids, Field ChunkRef::* field,
                     absl::Status (NodeBackup::*skip)(std::span<const Field>)) {
     std::vector<Field> fields;
     for (const ChunkIndex::Id& id : ids) {

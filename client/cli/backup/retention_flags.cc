@@ -13,8 +13,8 @@ namespace {
 struct CalendarCount {
   const char* flag;
   const char* period;
-  std::optional<uint64_t> backup::RetentionChange::*given;
-  uint64_t backup::Retention::*count;
+  std::optional<uint64_t> backup::RetentionChange::* given;
+  uint64_t backup::Retention::* count;
 };
 constexpr CalendarCount kCalendarCounts[] = {
     {"--keep-daily", "day", &backup::RetentionChange::daily, &backup::Retention::daily},

@@ -31,7 +31,7 @@ std::string PlaceOf(const std::string& path) {
 
 // Under whatever name, as /dev/stdout: then others write there, too.
 bool IsStdout(const struct stat& file) {
-  struct stat opened {};
+  struct stat opened{};
   return fstat(STDOUT_FILENO, &opened) == 0 && opened.st_dev == file.st_dev && opened.st_ino == file.st_ino;
 }
 
@@ -46,7 +46,7 @@ absl::Status CannotWrite(const std::string& path, int error) {
 
 absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Open(const std::string& path, int flags) {
   const std::string place = PlaceOf(path);
-  struct stat there {};
+  struct stat there{};
   const bool exists = stat(path.c_str(), &there) == 0;
   const bool is_stdout = exists && IsStdout(there);
   const bool special = is_stdout || (exists && !S_ISREG(there.st_mode));
@@ -64,8 +64,8 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Open(const std::string& 
     return absl::FailedPreconditionError("another program is writing " + path + ": wait for it to finish");
   }
   // Who held it may have put it in its place since.
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   if (!part.empty() &&
       (fstat(fd, &opened) != 0 || stat(part.c_str(), &named) != 0 || opened.st_ino != named.st_ino)) {
     close(fd);
@@ -94,7 +94,7 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::GoOn(const std::string& 
   auto file = Open(path, 0);
   if (!file.ok()) return file;
   std::FILE* const opened = (*file)->file_;
-  struct stat there {};
+  struct stat there{};
   if ((*file)->part_.empty() || fstat(fileno(opened), &there) != 0 ||
       static_cast<uint64_t>(there.st_size) < bytes) {
     (*file)->Leave();

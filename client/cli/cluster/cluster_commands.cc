@@ -99,7 +99,7 @@ TotalsByNode RepairAll(Session& session, const std::vector<NodeStatus>& members,
 
 // A node that has restarted in between counts from zero.
 Json RepairedBetween(const TotalsByNode& before, const TotalsByNode& after) {
-  const auto growth = [&](uint64_t RepairTotals::*counter) {
+  const auto growth = [&](uint64_t RepairTotals::* counter) {
     uint64_t sum = 0;
     for (const auto& [id, totals] : after) {
       const uint64_t was = before.at(id).*counter;

@@ -26,7 +26,7 @@ class DescriptorSource final : public ByteSource {
   }
 
   uint64_t bytes() const override {
-    struct stat facts {};
+    struct stat facts{};
     return fstat(file_, &facts) == 0 && S_ISREG(facts.st_mode) ? static_cast<uint64_t>(facts.st_size) : 0;
   }
 

@@ -40,7 +40,7 @@ volatile std::sig_atomic_t interrupted = 0;
 
 // Ctrl-C ends an import that can go on between two rows, so that it says so; a second one ends it at once.
 void EndOnInterrupt() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { interrupted = 1; };
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
   sigaction(SIGINT, &action, nullptr);
@@ -271,12 +271,8 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
   const auto add_choice = [command](const std::string& name, std::optional<bool>& choice, const char* yes,
                                     const char* no) {
-    command->add_flag_callback(
-        "--" + name, [&choice] { choice = true; }, yes);
-    command
-        ->add_flag_callback(
-            "--no-" + name, [&choice] { choice = false; }, no)
-        ->excludes("--" + name);
+    command->add_flag_callback("--" + name, [&choice] { choice = true; }, yes);
+    command->add_flag_callback("--no-" + name, [&choice] { choice = false; }, no)->excludes("--" + name);
   };
   add_choice("quotes", flags->form.quotes, "Cells may be quoted, also in a file with tabs",
              "Treat quotes as ordinary characters");

@@ -18,7 +18,7 @@ constexpr size_t kPlaceBytesMax = 64 << 10;
 }  // namespace
 
 std::optional<ImportPlace> ImportPlace::Of(const std::string& path, const std::string& how) {
-  struct stat facts {};
+  struct stat facts{};
   if (path == "-" || stat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode)) return std::nullopt;
   ImportPlace place;
   place.path_ = path + kEnding;

@@ -82,8 +82,7 @@ ShellPrompt::ShellPrompt(const std::string& history_path, Completer complete)
       editor_(el_init("gyre", stdin, stdout, stderr)) {
   tcgetattr(STDIN_FILENO, &as_found);
   OnSignal(SIGTERM, EndCleanly, SA_RESETHAND);
-  OnSignal(
-      SIGWINCH, [](int) {}, 0);  // interrupts the wait for a key
+  OnSignal(SIGWINCH, [](int) {}, 0);  // interrupts the wait for a key
   el_wset(editor_, EL_CLIENTDATA, this);
   el_wset(editor_, EL_EDITOR, L"emacs");
   el_wset(editor_, EL_PROMPT, Prompt);

@@ -101,8 +101,7 @@ void ReadFileList(ImportSource& source) {
   CheckPresent(manifest);
   FileSums sums;
   FileText text(manifest, sums);
-  Splitter lines(
-      manifest.location(), [&] { return text.NextPiece(); }, Splitter::Form::kLines);
+  Splitter lines(manifest.location(), [&] { return text.NextPiece(); }, Splitter::Form::kLines);
   StoredFile data;
   std::set<std::string> names;
   while (const std::optional<RecordText> line = lines.Next()) {

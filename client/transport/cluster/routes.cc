@@ -40,8 +40,8 @@ Routes::Routes(AddressBook& book, NodeHealth& health, const std::vector<std::str
 }
 
 bool Routes::Follow(const v1::Topology& topology, const std::string& region) {
-  ClusterMap map = MapOf(
-      topology, [this](const std::string& address) { return book_.Intern(address); }, region);
+  ClusterMap map =
+      MapOf(topology, [this](const std::string& address) { return book_.Intern(address); }, region);
   const bool has_members = !map.routing.nodes.empty();
   absl::StatusOr<Routing> routing = Routing::Build(std::exchange(map.routing, {}));
   absl::StatusOr<Routing> serving = Routing::Build(std::exchange(map.serving, {}).value_or(Routing::Input()));

@@ -31,7 +31,7 @@ Nodes Those(Nodes nodes, auto holds) {
 
 bool IsIn(const Nodes& sorted, NodeId node) { return std::ranges::binary_search(sorted, node); }
 
-bool Says(const ClusterStatistics& statistics, NodeId node, bool NodeStatistics::*fact) {
+bool Says(const ClusterStatistics& statistics, NodeId node, bool NodeStatistics::* fact) {
   return IsUp(statistics, node) && statistics.at(node).*fact;
 }
 

@@ -71,7 +71,7 @@ class Densities {
 };
 
 // The largest share over the one that its weight asks for within its region.
-double Unevenness(const Ring& ring, const std::vector<Share>& shares, Positions Share::*which) {
+double Unevenness(const Ring& ring, const std::vector<Share>& shares, Positions Share::* which) {
   double worst = 0;
   for (const std::string& region : ring.regions()) {
     double weights = 0;

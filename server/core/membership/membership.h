@@ -72,7 +72,7 @@ class Membership {
 
   void SetFacts(NodeFactsValue facts) {
     gossip_.SetFacts(std::move(facts));
-  }                                                            // layout_epoch is filled in here
+  }  // layout_epoch is filled in here
   void SetLaneSteps(LaneSteps steps) { known_.lane = steps; }  // looked at by the next Step or Tick
   // This and the facts must be current when a StopQuestion is stepped.
   void SetPresence(Presence presence) { stop_claim_.SetPresence(std::move(presence)); }

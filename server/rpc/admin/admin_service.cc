@@ -187,9 +187,7 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
   constexpr int64_t kYearMs = int64_t{365} * 24 * 3600 * 1000;
   return OnLane(
       context, kYearMs, [this, reply] { FillRepair(backend_.lane_stats.Read(), *reply); },
-      [range](Ticket ticket, Micros deadline) {
-        return RepairNow{ticket, deadline, range};
-      });
+      [range](Ticket ticket, Micros deadline) { return RepairNow{ticket, deadline, range}; });
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeDump(grpc::CallbackServerContext* context,
@@ -246,9 +244,7 @@ grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* conte
   }
   return OnLane(
       context, kTimeoutMsMax, [this, reply] { FillHints(backend_.lane_stats.Read(), *reply); },
-      [](Ticket ticket, Micros deadline) {
-        return AwaitHints{ticket, deadline};
-      });
+      [](Ticket ticket, Micros deadline) { return AwaitHints{ticket, deadline}; });
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* context,

@@ -120,7 +120,7 @@ void Acceptor::Run() {
 void Acceptor::Take(int listener) {
   const int fd = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (fd < 0) return failures_.Note(errno);
-  struct stat facts {};
+  struct stat facts{};
   if (!HasRoom() || fstat(fd, &facts) != 0) {
     refused_.fetch_add(1, std::memory_order_relaxed);
     close(fd);
@@ -140,7 +140,7 @@ bool Acceptor::HasRoom() {
   if (now < look_after_) return false;
   look_after_ = now + std::chrono::milliseconds(kPauseMs);
   std::erase_if(open_, [](const Connection& connection) {
-    struct stat facts {};
+    struct stat facts{};
     return fstat(connection.fd, &facts) != 0 || facts.st_dev != connection.device ||
            facts.st_ino != connection.inode;
   });

@@ -87,8 +87,7 @@ void LogRefusedCall(const absl::Status& refusal) {
   if (!budget->lines.Take(absl::UnixEpoch() + uptime)) return;
   // The message quotes a method or a keyspace, with which the caller could forge a line.
   std::string text = BoundedMessage({refusal.message().data(), refusal.message().size()});
-  std::ranges::replace_if(
-      text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
   spdlog::warn("a call was refused: {}", text);
 }
 

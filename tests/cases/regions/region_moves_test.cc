@@ -12,8 +12,7 @@ TEST(RegionMovesTest, AWithheldCopyIsSentOnceItCounts) {
   cluster.Put(kE1, {.key = "bag"});
   cluster.Run(Seconds(2));
   CallResult put;
-  cluster.AskLater(
-      kE1, PutCall{.key = "cart"}, [&](const CallResult& result) { put = result; }, Seconds(5));
+  cluster.AskLater(kE1, PutCall{.key = "cart"}, [&](const CallResult& result) { put = result; }, Seconds(5));
   cluster.Run(Micros{200});
   regions.Regroup(InRegions("default", 3, 3, /*local=*/false));
   cluster.Run(Seconds(6));

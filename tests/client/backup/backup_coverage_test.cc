@@ -28,7 +28,7 @@ TEST(BackupCoverage, AWriteIsMissedIfTheUnreadNodesCanBeItsQuorum) {
 }
 
 TEST(BackupCoverage, LostCopiesAndRebalancesCountToo) {
-  for (bool NodeStatus::*const lost : {&NodeStatus::filling, &NodeStatus::given_up}) {
+  for (bool NodeStatus::* const lost : {&NodeStatus::filling, &NodeStatus::given_up}) {
     ClusterInfo cluster = RingOfNodes(40);
     cluster.nodes[1].*lost = true;
     EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(1)}), ElementsAre("sloppy", "locks"));

@@ -125,7 +125,7 @@ TEST_F(RowsTest, ChunksOutOfOrderOrNotAsTheManifestSaysAreDamage) {
   EXPECT_TRUE(absl::IsDataLoss(ReadRows(ManifestOf({Node("n1", 0, {high, low})})).status()));
   const Manifest good = ManifestOf({Node("n1", 0, {low, high})});
   EXPECT_EQ(ReadAll(good).size(), 2U);
-  for (uint64_t ChunkRef::*const field : {&ChunkRef::rows, &ChunkRef::bytes, &ChunkRef::pack}) {
+  for (uint64_t ChunkRef::* const field : {&ChunkRef::rows, &ChunkRef::bytes, &ChunkRef::pack}) {
     Manifest bad = good;
     bad.read_page = [&](const NodeManifest::Page& page) {
       auto chunks = good.read_page(page);

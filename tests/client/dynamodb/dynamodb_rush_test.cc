@@ -74,9 +74,8 @@ TEST(DynamoDbRush, WaitersForADeadGatewayHoldUpNobodyElse) {
   rush.on_row = [&](char, const Row&) { rush.b.mishap = [] { return Mishap{Mishap::Kind::kFrontDies}; }; };
   rush.Repeat(rush.b, 1, 0s, {{'x', Deed::kAppend}, {'y', Deed::kIsFirst}});
   const Rush::Score* readers = nullptr;
-  rush.a.cluster.after(50ms, [&] {
-    readers = &rush.Repeat(rush.a, 100, 0s, {{'x', Deed::kGet}, {'y', Deed::kGet}});
-  });
+  rush.a.cluster.after(
+      50ms, [&] { readers = &rush.Repeat(rush.a, 100, 0s, {{'x', Deed::kGet}, {'y', Deed::kGet}}); });
   const Rush::Score* bystander = nullptr;
   rush.a.cluster.after(60ms, [&] { bystander = &rush.Repeat(rush.a, 1, 1s, Elsewhere()); });
   ASSERT_TRUE(rush.world.Run());

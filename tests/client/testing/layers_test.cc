@@ -57,9 +57,8 @@ TEST_F(Layers, ManyKeysHaveFewCallsAndBytesUnderWay) {
 }
 
 TEST_F(Layers, PutsOfOneKeyAreMadeOneAfterTheOther) {
-  auto puts = std::async(std::launch::async, [&] {
-    return Silent().PutMany({{"k", "1"}, {"k", "2"}, {"k", "3"}});
-  });
+  auto puts =
+      std::async(std::launch::async, [&] { return Silent().PutMany({{"k", "1"}, {"k", "2"}, {"k", "3"}}); });
   for (uint64_t i = 1; i <= 3; ++i) EXPECT_EQ(AnswerFirst(gyre::PutResult{.version = i}), 1u);
   EXPECT_EQ(puts.get().at(2)->version, 3u);
 }

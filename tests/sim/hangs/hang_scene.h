@@ -39,8 +39,7 @@ struct HangScene {
   // Returns nullopt if the node has not answered within `patience`.
   std::optional<CallResult> Try(size_t node, Call call, Micros patience, Micros timeout) {
     const auto reply = std::make_shared<std::optional<CallResult>>();
-    cluster.Send(
-        node, std::move(call), [reply](const CallResult& result) { *reply = result; }, timeout);
+    cluster.Send(node, std::move(call), [reply](const CallResult& result) { *reply = result; }, timeout);
     world.Await([&] { return reply->has_value(); }, patience, Millis(1));
     return *reply;
   }

@@ -50,8 +50,7 @@ class LoneWriter : private HangScene {
   void SendFirstAttempt(PutCall& put, Micros delay) {
     put.timestamp_limit_ms = LimitAfter(cluster.node(cluster.AnyNode()).Time().wall_ms);
     const auto send = [this, put, to = random.Chance(0.5) ? first : cluster.AnyNode()] {
-      cluster.Send(
-          to, put, [](const CallResult&) {}, kNoTimeout);
+      cluster.Send(to, put, [](const CallResult&) {}, kNoTimeout);
     };
     const Micros end = world.now() + delay;
     switch (random.Below(3)) {

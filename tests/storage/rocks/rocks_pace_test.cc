@@ -21,7 +21,7 @@ constexpr WriteLoad kSteadyLoad = {.bytes_per_second = 3 * kPaceMiB,
                                    .level0_files = kFlushesPerCompaction,
                                    .pending_bytes = 1536 * kPaceMiB};
 
-BackgroundRates RatesWith(uint64_t WriteLoad::*field, uint64_t value) {
+BackgroundRates RatesWith(uint64_t WriteLoad::* field, uint64_t value) {
   WriteLoad load = kSteadyLoad;
   load.*field = value;
   return RatesFor(load);

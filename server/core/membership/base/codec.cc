@@ -175,8 +175,7 @@ TextsByNode ReadTexts(ByteReader& in) {
 }  // namespace
 
 std::string EncodeLayout(const Layout& layout) {
-  return Encode(
-      Kind::kLayout, [&](ByteWriter& out) { WriteLayout(out, layout); }, FormatOf(layout));
+  return Encode(Kind::kLayout, [&](ByteWriter& out) { WriteLayout(out, layout); }, FormatOf(layout));
 }
 
 absl::StatusOr<Layout> DecodeLayout(std::string_view bytes) {

@@ -110,7 +110,7 @@ TEST_F(CertificateTest, EveryBeginningOfAFileIsRefused) {
   const auto pem = ReadCertificate(files);
   ASSERT_TRUE(pem.ok()) << pem.status();
   const CertificatePem whole = *pem;
-  for (std::string CertificatePem::*part :
+  for (std::string CertificatePem::* part :
        {&CertificatePem::ca, &CertificatePem::certificate, &CertificatePem::key}) {
     const std::string& text = whole.*part;
     for (size_t length = 0; length + 1 < text.size(); ++length) {  // the last newline may be missing

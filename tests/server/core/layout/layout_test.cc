@@ -129,13 +129,9 @@ TEST(DigestOf, SeesEveryField) {
       [](Layout& l) { l.keyspaces[0].name = "Default"; },
       [](Layout& l) { l.keyspaces[0].n = 2; },
       [](Layout& l) { l.keyspaces[0].r.how = How::kOne; },
-      [](Layout& l) {
-        l.keyspaces[0].r = {How::kCount, 2};
-      },
+      [](Layout& l) { l.keyspaces[0].r = {How::kCount, 2}; },
       [](Layout& l) { l.keyspaces[0].w.how = How::kAll; },
-      [](Layout& l) {
-        l.keyspaces[0].w = {How::kCount, 2};
-      },
+      [](Layout& l) { l.keyspaces[0].w = {How::kCount, 2}; },
       [](Layout& l) { l.keyspaces[0].conflict = ConflictRule::kLastWriteWins; },
       [](Layout& l) { l.keyspaces[0].ttl_ms = 1; },
       [](Layout& l) { l.keyspaces[0].strict = true; },
@@ -241,9 +237,7 @@ TEST(CheckLayout, KnowsTheRules) {
       [](Layout& l) { l.keyspaces[0].id = 0; },
       [](Layout& l) { l.keyspaces[0].id = 2; },
       [](Layout& l) { l.keyspaces[0].n = 0; },
-      [](Layout& l) {
-        l.keyspaces[0].r = {How::kQuorum, 2};
-      },
+      [](Layout& l) { l.keyspaces[0].r = {How::kQuorum, 2}; },
       [](Layout& l) { l.keyspaces.push_back(l.keyspaces[0]); },
       [](Layout& l) {
         l.keyspace_ids_used = 2;
@@ -256,12 +250,8 @@ TEST(CheckLayout, KnowsTheRules) {
       [](Layout& l) { l.lost = {NodeId{1}}; },
       [](Layout& l) { l.removed = {NodeId{2}}; },
       [](Layout& l) { l.removed = {NodeId{0}}; },
-      [](Layout& l) {
-        l.lost = {NodeId{8}, NodeId{7}};
-      },
-      [](Layout& l) {
-        l.removed = {NodeId{8}, NodeId{8}};
-      },
+      [](Layout& l) { l.lost = {NodeId{8}, NodeId{7}}; },
+      [](Layout& l) { l.removed = {NodeId{8}, NodeId{8}}; },
       [](Layout& l) {
         for (uint64_t id = 10; l.removed.size() <= Layout::kRemovedMax; ++id) l.removed.push_back(NodeId{id});
       },
@@ -337,9 +327,7 @@ TEST(LayoutCodec, WhatALayoutSaysOfMovement) {
   const size_t plain_bytes = BytesOf(plain).size();
   for (const auto& edit : std::vector<std::function<void(Layout&)>>{
            [](Layout& l) { l.fence = 3; },
-           [](Layout& l) {
-             l.removed = {NodeId{7}, NodeId{8}};
-           },
+           [](Layout& l) { l.removed = {NodeId{7}, NodeId{8}}; },
            [](Layout& l) { l.lost = {NodeId{7}}; },
            [](Layout& l) {
              l.fence = 5;
