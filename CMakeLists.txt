@@ -21,7 +21,7 @@ gyre_protocol(kv      proto/kv.proto)
 gyre_protocol(proto   proto/admin.proto     NEEDS gyre_kv)
 gyre_folder(tls       proto/support/tls     NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(input     proto/support/input   NEEDS absl::status absl::statusor)
-gyre_folder(client    client                WITH base transport transport/cluster transport/failover watch calls lock collections admin testing
+gyre_folder(client    client/sdk            WITH base transport transport/cluster transport/failover watch calls lock collections admin testing
                                             NEEDS gyre_proto gyre_tls gyre_input gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)
@@ -45,21 +45,21 @@ gyre_protocol(health  proto/health.proto)
 gyre_protocol(peer    proto/peer.proto      NEEDS gyre_proto gyre_health)
 gyre_folder(http      proto/support/http    NEEDS absl::statusor absl::synchronization httplib::httplib Threads::Threads)
 gyre_folder(numbers   proto/support/numbers NEEDS absl::strings absl::str_format)
-gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring gyre_numbers absl::synchronization OpenSSL::Crypto
+gyre_folder(console   client/console        NEEDS gyre_proto gyre_ring gyre_numbers absl::synchronization OpenSSL::Crypto
                                                   nlohmann_json::nlohmann_json)
-gyre_embed(gyre_console server/console/page)
+gyre_embed(gyre_console client/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
 gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_encoding gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_input spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console)
-gyre_folder(aws       client/aws            NEEDS gyre_format)
-gyre_folder(text      client/text           NEEDS gyre_encoding absl::strings ZLIB::ZLIB)
-gyre_folder(notation  client/notation       NEEDS gyre_client gyre_encoding gyre_numbers absl::strings nlohmann_json::nlohmann_json)
-gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
-gyre_folder(dynamodb_description client/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
-gyre_folder(stores    client/backup         WITH store s3
+gyre_folder(aws       client/common/aws     NEEDS gyre_format)
+gyre_folder(text      client/common/text    NEEDS gyre_encoding absl::strings ZLIB::ZLIB)
+gyre_folder(notation  client/common/notation NEEDS gyre_client gyre_encoding gyre_numbers absl::strings nlohmann_json::nlohmann_json)
+gyre_folder(dynamodb_format client/common/dynamodb/format NEEDS gyre_format absl::strings)
+gyre_folder(dynamodb_description client/common/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
+gyre_folder(stores    client/common         WITH store s3
                                             NEEDS gyre_aws gyre_files gyre_input gyre_encoding absl::synchronization CURL::libcurl PkgConfig::pugixml
                                                   nlohmann_json::nlohmann_json)
 gyre_folder(backup    client/backup         WITH encryption format prune repository restore take
@@ -85,28 +85,29 @@ gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_forma
 gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB OR GYRE_BUILD_HTTP)
-  gyre_folder(gateway client/gateway NEEDS gyre_client gyre_encoding Boost::headers absl::strings absl::synchronization absl::time OpenSSL::SSL
-                                           absl::flat_hash_map ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
+  gyre_folder(gateway client/gateways/base NEEDS gyre_client gyre_encoding Boost::headers absl::strings absl::synchronization absl::time
+                                                 OpenSSL::SSL absl::flat_hash_map ZLIB::ZLIB spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
   gyre_build_fast(gyre_gateway)
 endif()
 
 if(GYRE_BUILD_HTTP)
-  gyre_folder(http_gateway client/http NEEDS gyre_gateway gyre_notation absl::flat_hash_map absl::hash)
-  gyre_program(gyre-http   client/http/main.cc NEEDS gyre_http_gateway gyre_steady_waits ${GYRE_ALLOCATOR})
+  gyre_folder(http_gateway client/gateways/http NEEDS gyre_gateway gyre_notation absl::flat_hash_map absl::hash)
+  gyre_program(gyre-http   client/gateways/http/main.cc NEEDS gyre_http_gateway gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_http_gateway gyre-http)
 endif()
 
 if(GYRE_BUILD_DYNAMODB)
-  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression ../statement NEEDS gyre_dynamodb_format gyre_gateway absl::flat_hash_set)
-  gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs
-                                                   NEEDS gyre_dynamodb_item gyre_dynamodb_description gyre_client absl::synchronization)
-  gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
-  gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api gyre_aws OpenSSL::SSL ZLIB::ZLIB)
-  gyre_folder(dynamodb_dump  client/dynamodb/dump  NEEDS gyre_dynamodb_item absl::time)
-  gyre_folder(dynamodb_transfer client/dynamodb/transfer NEEDS gyre_dynamodb_dump gyre_dynamodb_api gyre_stores gyre_text
-                                                               OpenSSL::Crypto ZLIB::ZLIB)
-  gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http gyre_dynamodb_transfer spdlog::spdlog CLI11::CLI11)
-  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb gyre_steady_waits ${GYRE_ALLOCATOR})
+  gyre_folder(dynamodb_item     client/gateways/dynamodb/item     WITH ../expression ../statement
+                                                                  NEEDS gyre_dynamodb_format gyre_gateway absl::flat_hash_set)
+  gyre_folder(dynamodb_rows     client/gateways/dynamodb/rows     WITH ../table ../protocol ../jobs
+                                                                  NEEDS gyre_dynamodb_item gyre_dynamodb_description gyre_client absl::synchronization)
+  gyre_folder(dynamodb_api      client/gateways/dynamodb/api DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
+  gyre_folder(dynamodb_http     client/gateways/dynamodb/http     NEEDS gyre_dynamodb_api gyre_aws OpenSSL::SSL ZLIB::ZLIB)
+  gyre_folder(dynamodb_dump     client/gateways/dynamodb/dump     NEEDS gyre_dynamodb_item absl::time)
+  gyre_folder(dynamodb_transfer client/gateways/dynamodb/transfer NEEDS gyre_dynamodb_dump gyre_dynamodb_api gyre_stores gyre_text
+                                                                        OpenSSL::Crypto ZLIB::ZLIB)
+  gyre_folder(dynamodb          client/gateways/dynamodb          NEEDS gyre_dynamodb_http gyre_dynamodb_transfer spdlog::spdlog CLI11::CLI11)
+  gyre_program(gyre-dynamodb    client/gateways/dynamodb/main.cc  NEEDS gyre_dynamodb gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb_dump gyre_dynamodb_transfer
                   gyre_dynamodb gyre-dynamodb)
 endif()

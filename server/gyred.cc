@@ -8,8 +8,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "client/console/console.h"
 #include "proto/support/queued_log.h"
-#include "server/console/console.h"
 #include "server/core/layout/active_members.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/rebuild.h"

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "client/base/endpoint.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
+#include "client/sdk/base/endpoint.h"
 #include "ring/regions.h"
 
 namespace gyre::cli {

@@ -17,7 +17,7 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
-#include "client/base/endpoint.h"
+#include "client/sdk/base/endpoint.h"
 #include "proto/support/input/toml_text.h"
 #include "proto/support/text/encoding.h"
 #include "storage/files/replace.h"

@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <memory>
 
-#include "client/base/endpoint.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/text.h"
+#include "client/sdk/base/endpoint.h"
 
 namespace gyre::cli {
 namespace {

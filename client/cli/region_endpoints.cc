@@ -7,8 +7,8 @@
 #include <future>
 #include <set>
 
-#include "client/base/credentials.h"
-#include "client/transport/cluster/cluster_map.h"
+#include "client/sdk/base/credentials.h"
+#include "client/sdk/transport/cluster/cluster_map.h"
 #include "proto/channel.h"
 #include "proto/kv.grpc.pb.h"
 #include "ring/regions.h"

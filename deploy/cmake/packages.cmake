@@ -139,7 +139,7 @@ endmacro()
 
 if(GYRE_BUILD_HTTP)
   gyre_gateway_package(http "The HTTP gateway.\nIt runs beside an application in any language, and gives it the failover\nand the retries of the C++ client.")
-  install(FILES ${PROJECT_SOURCE_DIR}/client/http/openapi.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT http)
+  install(FILES ${PROJECT_SOURCE_DIR}/client/gateways/http/openapi.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT http)
 endif()
 
 if(GYRE_BUILD_DYNAMODB)

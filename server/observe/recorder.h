@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "server/console/history.h"
+#include "client/console/history.h"
 #include "server/core/base/time.h"
 #include "server/observe/metrics.h"
 

@@ -4,16 +4,16 @@
 #include <boost/json/serialize.hpp>
 #include <cassert>
 
-#include "client/dynamodb/description/table_codec.h"
-#include "client/dynamodb/expression/parser.h"
-#include "client/dynamodb/format/position.h"
-#include "client/dynamodb/format/slot.h"
-#include "client/dynamodb/format/transaction_record.h"
-#include "client/dynamodb/item/error.h"
-#include "client/dynamodb/item/item_codec.h"
-#include "client/dynamodb/item/number.h"
-#include "client/dynamodb/item/outline.h"
-#include "client/dynamodb/item/value_json.h"
+#include "client/common/dynamodb/description/table_codec.h"
+#include "client/common/dynamodb/format/position.h"
+#include "client/common/dynamodb/format/slot.h"
+#include "client/common/dynamodb/format/transaction_record.h"
+#include "client/gateways/dynamodb/expression/parser.h"
+#include "client/gateways/dynamodb/item/error.h"
+#include "client/gateways/dynamodb/item/item_codec.h"
+#include "client/gateways/dynamodb/item/number.h"
+#include "client/gateways/dynamodb/item/outline.h"
+#include "client/gateways/dynamodb/item/value_json.h"
 
 namespace gyre::dynamodb {
 namespace {

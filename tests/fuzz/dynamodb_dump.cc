@@ -3,10 +3,10 @@
 #include <cassert>
 #include <vector>
 
-#include "client/dynamodb/dump/definition.h"
-#include "client/dynamodb/dump/import_state.h"
-#include "client/dynamodb/dump/record.h"
-#include "client/dynamodb/dump/splitter.h"
+#include "client/gateways/dynamodb/dump/definition.h"
+#include "client/gateways/dynamodb/dump/import_state.h"
+#include "client/gateways/dynamodb/dump/record.h"
+#include "client/gateways/dynamodb/dump/splitter.h"
 
 namespace gyre::dynamodb {
 namespace {

@@ -3,9 +3,9 @@
 #include <cassert>
 #include <nlohmann/json.hpp>
 
-#include "client/gateway/request_parser.h"
-#include "client/http/batch_parser.h"
-#include "client/http/response.h"
+#include "client/gateways/base/request_parser.h"
+#include "client/gateways/http/batch_parser.h"
+#include "client/gateways/http/response.h"
 #include "ring/rules.h"
 
 namespace gyre::http {

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <cassert>
 
-#include "client/dynamodb/item/error.h"
-#include "client/dynamodb/item/item_codec.h"
-#include "client/dynamodb/item/value_json.h"
-#include "client/dynamodb/statement/key_plan.h"
-#include "client/dynamodb/statement/next_token.h"
+#include "client/gateways/dynamodb/item/error.h"
+#include "client/gateways/dynamodb/item/item_codec.h"
+#include "client/gateways/dynamodb/item/value_json.h"
+#include "client/gateways/dynamodb/statement/key_plan.h"
+#include "client/gateways/dynamodb/statement/next_token.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {

@@ -2,7 +2,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(main|_test)\\.cc$")
 # The SDK's watcher, without the rest of the SDK. Some of its types have the names of the core's, so it is compiled apart.
-gyre_glob(watcher FALSE client/watch/*.cc)
+gyre_glob(watcher FALSE client/sdk/watch/*.cc)
 set_source_files_properties(${watcher} watch/watching_client.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_library(gyre_sim_world STATIC ${sources} ${watcher})
 target_include_directories(gyre_sim_world PRIVATE ${PROJECT_SOURCE_DIR}/client/include)

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/backup/encryption/secret_key.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

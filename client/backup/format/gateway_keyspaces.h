@@ -1,7 +1,7 @@
 // Tells the keyspaces of the DynamoDB gateway from those of applications.
 #pragma once
 
-#include "client/dynamodb/description/names.h"
+#include "client/common/dynamodb/description/names.h"
 #include "gyre/admin.h"
 
 namespace gyre::backup {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "client/admin/cluster_ring.h"
 #include "client/backup/format/json.h"
 #include "client/backup/format/names.h"
+#include "client/sdk/admin/cluster_ring.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/sha256.h"
 

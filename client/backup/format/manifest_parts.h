@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/admin/admin_backup.h"
+#include "client/sdk/admin/admin_backup.h"
 
 namespace gyre::backup {
 

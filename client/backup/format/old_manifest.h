@@ -7,7 +7,7 @@
 
 #include "client/backup/format/generation.h"
 #include "client/backup/format/manifest_parts.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

@@ -1,7 +1,7 @@
 // Removes the objects that no generation uses. It writes nothing but a probe of the storage's clock.
 #pragma once
 
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

@@ -9,7 +9,7 @@
 #include <span>
 
 #include "client/backup/format/manifest_parts.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 #include "storage/format/backup_chunk.h"
 
 namespace gyre::backup {

@@ -8,7 +8,7 @@
 #include "client/backup/encryption/sealed.h"
 #include "client/backup/format/names.h"
 #include "client/backup/repository/repository.h"
-#include "client/backup/store/side_by_side.h"
+#include "client/common/store/side_by_side.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {

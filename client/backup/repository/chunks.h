@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/backup/format/manifest_parts.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

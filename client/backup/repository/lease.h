@@ -10,7 +10,7 @@
 #include <set>
 #include <thread>
 
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

@@ -7,9 +7,9 @@
 #include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/format/names.h"
 #include "client/backup/format/old_manifest.h"
-#include "client/backup/s3/s3_store.h"
-#include "client/backup/store/directory_store.h"
-#include "client/backup/store/side_by_side.h"
+#include "client/common/s3/s3_store.h"
+#include "client/common/store/directory_store.h"
+#include "client/common/store/side_by_side.h"
 
 namespace gyre::backup {
 namespace {

@@ -11,7 +11,7 @@
 #include "client/backup/encryption/key_folder.h"
 #include "client/backup/format/generation.h"
 #include "client/backup/repository/retention.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {

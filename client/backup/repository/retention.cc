@@ -5,7 +5,7 @@
 #include <absl/time/time.h>
 #include <algorithm>
 
-#include "client/dynamodb/description/names.h"
+#include "client/common/dynamodb/description/names.h"
 
 namespace gyre::backup {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/format/names.h"
-#include "client/backup/store/directory_store.h"
+#include "client/common/store/directory_store.h"
 
 namespace gyre::backup {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "client/backup/format/place.h"
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

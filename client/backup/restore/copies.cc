@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <set>
 
-#include "client/admin/cluster_ring.h"
 #include "client/backup/cluster_access.h"
 #include "client/backup/format/gateway_keyspaces.h"
+#include "client/sdk/admin/cluster_ring.h"
 
 namespace gyre::backup {
 namespace {

@@ -18,7 +18,7 @@
 #include "client/backup/restore/table_plan.h"
 #include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
-#include "client/backup/store/side_by_side.h"
+#include "client/common/store/side_by_side.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::backup {

@@ -7,7 +7,7 @@
 #include <random>
 #include <utility>
 
-#include "client/calls/internal_write.h"
+#include "client/sdk/calls/internal_write.h"
 #include "storage/format/context_codec.h"
 
 namespace gyre::backup {

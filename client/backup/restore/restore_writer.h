@@ -19,7 +19,7 @@
 
 #include "client/backup/restore/counts.h"
 #include "client/backup/restore/throttle.h"
-#include "client/transport/page_sender.h"
+#include "client/sdk/transport/page_sender.h"
 #include "gyre/client.h"
 
 namespace gyre::backup {

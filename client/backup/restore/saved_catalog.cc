@@ -2,7 +2,7 @@
 #include "client/backup/restore/saved_catalog.h"
 
 #include "client/backup/repository/merged_rows.h"
-#include "client/dynamodb/format/transaction_record.h"
+#include "client/common/dynamodb/format/transaction_record.h"
 
 namespace gyre::backup {
 

@@ -6,8 +6,8 @@
 
 #include "client/backup/format/gateway_keyspaces.h"
 #include "client/backup/repository/manifest.h"
-#include "client/dynamodb/description/table_codec.h"
-#include "client/dynamodb/format/row.h"
+#include "client/common/dynamodb/description/table_codec.h"
+#include "client/common/dynamodb/format/row.h"
 
 namespace gyre::backup {
 

@@ -1,8 +1,8 @@
 // A row in an unknown format stays as it is.
 #include "client/backup/restore/table_rows.h"
 
-#include "client/dynamodb/description/names.h"
-#include "client/dynamodb/format/transaction_record.h"
+#include "client/common/dynamodb/description/names.h"
+#include "client/common/dynamodb/format/transaction_record.h"
 
 namespace gyre::backup {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "client/backup/repository/merged_rows.h"
 #include "client/backup/restore/restore_writer.h"
-#include "client/dynamodb/format/row.h"
+#include "client/common/dynamodb/format/row.h"
 
 namespace gyre::backup {
 

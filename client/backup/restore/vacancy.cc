@@ -1,7 +1,7 @@
 // A scan for one row, from behind the last key. The cursor of a scan is a row key.
 #include "client/backup/restore/vacancy.h"
 
-#include "client/base/callbacks.h"
+#include "client/sdk/base/callbacks.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 

@@ -1,11 +1,11 @@
 // Hands the rows of a generation to the cluster, and saves how far it is.
 #pragma once
 
-#include "client/admin/cluster_clock.h"
 #include "client/backup/repository/merged_rows.h"
 #include "client/backup/restore/bookmark.h"
 #include "client/backup/restore/restore.h"
 #include "client/backup/restore/table_rows.h"
+#include "client/sdk/admin/cluster_clock.h"
 
 namespace gyre::backup {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "client/admin/cluster_ring.h"
+#include "client/sdk/admin/cluster_ring.h"
 
 namespace gyre::backup {
 namespace {

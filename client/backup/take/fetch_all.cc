@@ -4,8 +4,8 @@
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
 
-#include "client/backup/store/side_by_side.h"
 #include "client/backup/take/coverage.h"
+#include "client/common/store/side_by_side.h"
 
 namespace gyre::backup {
 namespace {

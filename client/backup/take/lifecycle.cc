@@ -8,7 +8,7 @@
 #include "client/backup/format/names.h"
 #include "client/backup/repository/manifest.h"
 #include "client/backup/repository/retention.h"
-#include "client/backup/store/side_by_side.h"
+#include "client/common/store/side_by_side.h"
 
 namespace gyre::backup {
 namespace {

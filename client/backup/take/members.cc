@@ -1,7 +1,7 @@
 // Reaches the members through AdminClient.
 #include "client/backup/take/members.h"
 
-#include "client/admin/cluster_clock.h"
+#include "client/sdk/admin/cluster_clock.h"
 
 namespace gyre::backup {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <memory>
 
-#include "client/admin/admin_backup.h"
 #include "client/backup/cluster_access.h"
+#include "client/sdk/admin/admin_backup.h"
 
 namespace gyre::backup {
 

@@ -4,7 +4,7 @@
 #include <absl/time/clock.h>
 #include <algorithm>
 
-#include "client/backup/store/side_by_side.h"
+#include "client/common/store/side_by_side.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::backup {

@@ -6,9 +6,9 @@
 
 #include "client/backup/format/names.h"
 #include "client/backup/repository/publish.h"
-#include "client/backup/store/side_by_side.h"
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/fetch_all.h"
+#include "client/common/store/side_by_side.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/time/steady_now.h"
 

@@ -11,10 +11,10 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "client/backup/store/command_output.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
+#include "client/common/store/command_output.h"
 #include "proto/support/numbers/number_text.h"
 #include "proto/support/text/encoding.h"
 

@@ -4,12 +4,12 @@
 #include <absl/strings/str_join.h>
 #include <memory>
 
-#include "client/admin/cluster_ring.h"
 #include "client/backup/restore/restore.h"
 #include "client/cli/backup/common.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
+#include "client/sdk/admin/cluster_ring.h"
 
 namespace gyre::cli {
 namespace {

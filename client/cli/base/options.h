@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "client/base/endpoint.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/text.h"
+#include "client/sdk/base/endpoint.h"
 
 namespace gyre::cli {
 

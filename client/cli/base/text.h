@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/notation/notation.h"
+#include "client/common/notation/notation.h"
 #include "gyre/types.h"
 #include "proto/support/numbers/number_input.h"
 #include "proto/support/numbers/number_text.h"

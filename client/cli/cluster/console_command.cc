@@ -11,11 +11,11 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "client/base/credentials.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
-#include "server/console/console.h"
+#include "client/console/console.h"
+#include "client/sdk/base/credentials.h"
 
 namespace gyre::cli {
 namespace {

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <memory>
 
-#include "client/admin/cluster_ring.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
-#include "client/dynamodb/description/names.h"
+#include "client/common/dynamodb/description/names.h"
+#include "client/sdk/admin/cluster_ring.h"
 
 namespace gyre::cli {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <absl/status/status.h>
 
-#include "client/admin/unreached.h"
 #include "client/cli/base/session.h"
+#include "client/sdk/admin/unreached.h"
 
 namespace gyre::cli {
 

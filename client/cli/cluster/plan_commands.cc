@@ -7,8 +7,6 @@
 #include <sstream>
 #include <utility>
 
-#include "client/admin/cluster_ring.h"
-#include "client/base/endpoint.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/node_name.h"
@@ -23,6 +21,8 @@
 #include "client/cli/cluster/leavers.h"
 #include "client/cli/cluster/plan_file.h"
 #include "client/cli/cluster/plan_text.h"
+#include "client/sdk/admin/cluster_ring.h"
+#include "client/sdk/base/endpoint.h"
 #include "ring/shell_word.h"
 #include "storage/time/steady_now.h"
 

@@ -5,11 +5,11 @@
 #include <absl/strings/str_format.h>
 #include <absl/strings/str_join.h>
 
-#include "client/admin/cluster_ring.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
+#include "client/console/words.h"
+#include "client/sdk/admin/cluster_ring.h"
 #include "ring/node_names.h"
-#include "server/console/words.h"
 
 namespace gyre::cli {
 namespace {

@@ -5,15 +5,15 @@
 #include <memory>
 #include <unistd.h>
 
-#include "client/admin/wire_status.h"
-#include "client/base/credentials.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/status_output.h"
-#include "server/console/questions.h"
+#include "client/console/questions.h"
+#include "client/sdk/admin/wire_status.h"
+#include "client/sdk/base/credentials.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::cli {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/cli/base/session.h"
-#include "server/console/health.h"
+#include "client/console/health.h"
 
 namespace gyre::cli {
 

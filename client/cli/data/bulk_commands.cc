@@ -15,8 +15,8 @@
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/data/many_keys.h"
-#include "client/collections/row_sum.h"
-#include "client/text/gzip.h"
+#include "client/common/text/gzip.h"
+#include "client/sdk/collections/row_sum.h"
 #include "ring/partition.h"
 
 namespace gyre::cli {

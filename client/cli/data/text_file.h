@@ -1,7 +1,7 @@
 // Opens a file, a pipe or stdin as text.
 #pragma once
 
-#include "client/text/text_input.h"
+#include "client/common/text/text_input.h"
 
 namespace gyre::cli {
 

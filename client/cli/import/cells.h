@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/text/text_input.h"
+#include "client/common/text/text_input.h"
 
 namespace gyre::cli {
 

@@ -8,13 +8,13 @@
 #include <optional>
 #include <string>
 
-#include "client/admin/cluster_clock.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/data/failures.h"
 #include "client/cli/data/in_order.h"
 #include "client/cli/import/rows.h"
+#include "client/sdk/admin/cluster_clock.h"
 
 namespace gyre::cli {
 

@@ -286,7 +286,7 @@ struct StopClaimOptions {
   bool replaces = false;
 };
 
-class NodeBackup;  // client/admin/admin_backup.h, which is not installed
+class NodeBackup;  // client/sdk/admin/admin_backup.h, which is not installed
 
 /// Administers a cluster. Each call tries the endpoints in turn, until one answers.
 ///

@@ -1,6 +1,6 @@
 // Counts, sizes, durations and percentages as text. All functions are pure.
 //
-// server/console/page/words.js writes sizes and durations in the same way.
+// client/console/page/words.js writes sizes and durations in the same way.
 #pragma once
 
 #include <cstdint>

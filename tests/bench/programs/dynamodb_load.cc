@@ -15,8 +15,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "client/dynamodb/http/signature.h"
-#include "client/dynamodb/item/error.h"
+#include "client/gateways/dynamodb/http/signature.h"
+#include "client/gateways/dynamodb/item/error.h"
 
 namespace gyre::dynamodb {
 namespace {

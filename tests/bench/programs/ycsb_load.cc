@@ -24,7 +24,7 @@
 #include <unistd.h>
 #include <vector>
 
-#include "client/transport/cluster/address_book.h"
+#include "client/sdk/transport/cluster/address_book.h"
 #include "gyre/client.h"
 #include "proto/kv.grpc.pb.h"
 #include "tests/bench/programs/etcd.grpc.pb.h"

@@ -1,9 +1,9 @@
 // What regions change about backups and restores.
-#include "client/admin/cluster_ring.h"
 #include "client/backup/format/place.h"
 #include "client/backup/restore/copies.h"
 #include "client/backup/restore/crossing.h"
 #include "client/backup/take/coverage.h"
+#include "client/sdk/admin/cluster_ring.h"
 #include "tests/client/backup/fake_cluster.h"
 
 namespace gyre::backup {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <mutex>
 
-#include "client/backup/store/object_store.h"
+#include "client/common/store/object_store.h"
 
 namespace gyre::backup {
 

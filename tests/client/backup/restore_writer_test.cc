@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/client/mock_connection.h"
+#include "tests/client/sdk/mock_connection.h"
 
 namespace gyre::backup {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/format/row_key.h"
-#include "tests/client/mock_connection.h"
+#include "tests/client/sdk/mock_connection.h"
 
 namespace gyre::backup {
 namespace {

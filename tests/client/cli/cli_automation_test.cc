@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/client/cli/command_test.h"
-#include "tests/client/fake_admin.h"
+#include "tests/client/sdk/fake_admin.h"
 
 namespace gyre::cli {
 namespace {

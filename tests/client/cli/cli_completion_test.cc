@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "client/cli/base/session.h"
-#include "tests/client/fake_admin.h"
+#include "tests/client/sdk/fake_admin.h"
 
 namespace gyre::cli {
 namespace {

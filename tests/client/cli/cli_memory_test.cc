@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "client/cli/base/session.h"
-#include "tests/client/fake_kv.h"
+#include "tests/client/sdk/fake_kv.h"
 
 namespace gyre::cli {
 namespace {

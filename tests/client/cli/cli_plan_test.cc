@@ -7,7 +7,7 @@
 
 #include "client/cli/cluster/plan_file.h"
 #include "tests/client/cli/command_test.h"
-#include "tests/client/fake_admin.h"
+#include "tests/client/sdk/fake_admin.h"
 
 namespace gyre::cli {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/client/cli/command_test.h"
-#include "tests/client/fake_kv.h"
+#include "tests/client/sdk/fake_kv.h"
 
 namespace gyre::cli {
 namespace {

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/admin/wire_status.h"
 #include "client/cli/cluster/status_output.h"
-#include "tests/server/console/made_up_cluster.h"
+#include "client/sdk/admin/wire_status.h"
+#include "tests/client/console/made_up_cluster.h"
 
 namespace gyre::cli {
 namespace {

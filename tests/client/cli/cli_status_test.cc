@@ -6,7 +6,7 @@
 
 #include "client/cli/base/session.h"
 #include "client/cli/run.h"
-#include "tests/client/fake_admin.h"
+#include "tests/client/sdk/fake_admin.h"
 
 namespace gyre::cli {
 namespace {

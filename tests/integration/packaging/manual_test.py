@@ -14,7 +14,7 @@ from pages import BLOCK, ROOT, GeneratedPages, manual, read
 GENERATED = re.compile("<!-- generated -->.*<!-- end -->", re.DOTALL)
 FOLDERS = ["client", "proto", "ring", "server", "storage"]
 # The boxes of the picture. Each source belongs to the deepest one that contains it.
-BOXES = [*FOLDERS, "server/console", "server/core", "server/entry", "server/lane", "server/rpc", "server/security"]
+BOXES = [*FOLDERS, "client/console", "server/core", "server/entry", "server/lane", "server/rpc", "server/security"]
 PAGES = [*ROOT.glob("*.md"), *(page for folder in [*FOLDERS, "deploy", "docs", "tests"] for page in (ROOT / folder).rglob("*.md"))]
 
 
@@ -99,10 +99,10 @@ class Manual(GeneratedPages):
 
     def test_every_alert_leads_to_a_screen_and_a_runbook(self):
         operations = read("docs/operations.md")
-        screens = re.search(r"SCREENS = { (.*) }", read("server/console/page/app.js"))[1].replace(", ", "|")
+        screens = re.search(r"SCREENS = { (.*) }", read("client/console/page/app.js"))[1].replace(", ", "|")
         led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
         self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
-        for runbook in re.findall(r'runbook = "(.*?)"', "".join(map(read, ROOT.glob("server/console/*.cc")))):
+        for runbook in re.findall(r'runbook = "(.*?)"', "".join(map(read, ROOT.glob("client/console/*.cc")))):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_the_index_leads_to_every_page(self):

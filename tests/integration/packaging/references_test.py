@@ -75,14 +75,15 @@ class References(GeneratedPages):
             text = node.http("/metrics")[1]
         with RegionalCluster({"east": 1, "west": 1}) as cluster:  # and others only with regions
             table = metric_table(text + cluster.nodes[0].http("/metrics")[1])
-        named = {name for source in (ROOT / "server").rglob("*.cc") for name in re.findall(r'"(gyre_\w+)"', read(source))}
+        sources = [*(ROOT / "server").rglob("*.cc"), *(ROOT / "client/console").glob("*.cc")]
+        named = {name for source in sources for name in re.findall(r'"(gyre_\w+)"', read(source))}
         self.assertEqual({name for name in named if f"`{name}`" not in table}, set())
         self.assert_made("docs/operating/metrics.md", table)
 
     def test_json_fields(self):
         """Many fields appear only in an incident, so the page is compared with the sources and not with a run."""
         sources = "".join(read(source) for source in (ROOT / "client/cli").rglob("*.cc") if source.name not in PRINT_NO_JSON)
-        sources += read("client/notation/notation.cc")
+        sources += read("client/common/notation/notation.cc")
         printed = set(re.findall(r'(?:\{(?="\w+",)|\w\[|AddBytes\([^,]+, )"([a-z0-9_]+)"', sources)) - NO_FIELDS
         page = read("docs/using/json.md")
         self.assertEqual(printed - set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", page)))), set())

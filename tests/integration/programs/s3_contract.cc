@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/backup/s3/s3_store.h"
+#include "client/common/s3/s3_store.h"
 
 namespace {
 

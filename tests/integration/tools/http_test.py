@@ -22,7 +22,7 @@ from cluster import CALL_SECONDS, free_ports, kv_pb2, kv_pb2_grpc, run, wait_unt
 from http_gateway import PROGRAM, Gateway, receive, send, uuid7
 from pages import blocks, read
 
-API = yaml.safe_load(read("client/http/openapi.yaml"))
+API = yaml.safe_load(read("client/gateways/http/openapi.yaml"))
 TYPES = {"string": str, "integer": int, "boolean": bool, "array": list, "object": dict}
 ALL_BYTES = bytes(range(256))
 
@@ -108,7 +108,7 @@ class Api(ClusterTest):
                     self.assertEqual(taken(self.ask(400, method.upper(), full, Gyre_Unknown="1")), headers)
 
     def test_the_openapi_file_has_no_aliases(self):
-        self.assertEqual([event for event in yaml.parse(read("client/http/openapi.yaml")) if isinstance(event, yaml.AliasEvent)], [])
+        self.assertEqual([event for event in yaml.parse(read("client/gateways/http/openapi.yaml")) if isinstance(event, yaml.AliasEvent)], [])
 
     def test_all_bytes_survive_in_keys_and_values(self):
         self.cluster.create_keyspace("bytes", n=3)

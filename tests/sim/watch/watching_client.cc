@@ -6,7 +6,7 @@ namespace gyre::sim {
 using NodeGetResult = GetResult;  // while that name has one meaning
 }
 
-#include "client/watch/watcher.h"
+#include "client/sdk/watch/watcher.h"
 
 namespace gyre::sim {
 namespace {

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin/cluster_ring.h"
 #include "client/cli/base/options.h"
 #include "client/cli/cluster/leavers.h"
+#include "client/sdk/admin/cluster_ring.h"
 #include "ring/stop_rule.h"
 
 namespace gyre::cli {

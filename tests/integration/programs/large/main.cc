@@ -6,8 +6,8 @@
 #include <grpcpp/grpcpp.h>
 #include <string>
 
+#include "client/console/console.h"
 #include "proto/kv.grpc.pb.h"
-#include "server/console/console.h"
 #include "server/lane/lane_thread.h"
 #include "server/observe/call_meter.h"
 #include "server/observe/recorder.h"

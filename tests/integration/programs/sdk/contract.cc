@@ -9,7 +9,7 @@
 #include <poll.h>
 #include <set>
 
-#include "client/admin/admin_backup.h"
+#include "client/sdk/admin/admin_backup.h"
 #include "gyre/admin.h"
 #include "gyre/collections.h"
 #include "gyre/lock.h"
