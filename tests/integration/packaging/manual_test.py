@@ -14,7 +14,8 @@ from pages import BLOCK, ROOT, GeneratedPages, manual, read
 GENERATED = re.compile("<!-- generated -->.*<!-- end -->", re.DOTALL)
 FOLDERS = ["client", "proto", "ring", "server", "storage"]
 # The boxes of the picture. Each source belongs to the deepest one that contains it.
-BOXES = [*FOLDERS, "client/console", "server/core", "server/entry", "server/lane", "server/rpc", "server/security"]
+BOXES = [*FOLDERS, *(f"server/{part}" for part in ("core", "entry", "lane", "rpc", "security")),
+         *(f"client/{part}" for part in ("backup", "cli", "common", "console", "examples", "gateways", "include", "sdk"))]
 PAGES = [*ROOT.glob("*.md"), *(page for folder in [*FOLDERS, "deploy", "docs", "tests"] for page in (ROOT / folder).rglob("*.md"))]
 
 
