@@ -1,6 +1,6 @@
 # The build, which is also the diagram: one target per folder, and NEEDS is the folder's whole list of friends.
 cmake_minimum_required(VERSION 4.4)
-project(gyre VERSION 0.8.0 LANGUAGES CXX)
+project(gyre VERSION 0.9.0 LANGUAGES CXX)
 
 include(CMakeDependentOption)
 option(GYRE_BUILD_SERVER "Build gyred and the command line gyre beside the SDK" ${PROJECT_IS_TOP_LEVEL})

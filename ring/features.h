@@ -12,7 +12,7 @@ namespace gyre {
 
 // A release as one number, 1000 * major + minor: 1.3.1 has level 1003. 0 stands for an unknown one.
 using ReleaseLevel = uint32_t;
-inline constexpr ReleaseLevel kOwnLevel = 8;
+inline constexpr ReleaseLevel kOwnLevel = 9;
 
 struct Feature {
   ReleaseLevel since;

@@ -12,4 +12,4 @@ labels:
     includeSelectors: true
 images:
   - name: gyre
-    newTag: "0.8.0"
+    newTag: "0.9.0"

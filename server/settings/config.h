@@ -20,7 +20,7 @@
 namespace gyre {
 
 // What --version prints and what a node tells its peers; the version in CMakeLists.txt.
-inline constexpr std::string_view kGyredVersion = "0.8.0";
+inline constexpr std::string_view kGyredVersion = "0.9.0";
 
 enum class LogLevel : uint8_t { kDebug, kInfo, kWarning, kError };
 enum class LogFormat : uint8_t { kText, kJson };

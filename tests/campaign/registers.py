@@ -79,7 +79,7 @@ def main() -> int:
     options = parser.parse_args()
     if "GYRED_RELEASED" not in os.environ:
         parser.error('GYRED_RELEASED is not set; run eval "$(tests/released/programs)" first')
-    # Beside a node of the last release, a plain put may leave a sibling. So only the linearizable keyspace is judged.
+    # Beside a refilling replica, timestamps alone order plain writes. So only the linearizable keyspace is judged.
     return pauses.run(options, faults, ["linearizable", "register", "counter"])
 
 

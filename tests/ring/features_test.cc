@@ -16,14 +16,14 @@ TEST(Features, VersionsAreComparedAsNumbers) {
 }
 
 TEST(Features, OnlyAVersionThatIsKnownCanBeTooOld) {
-  EXPECT_TRUE(Predates(feature::kServing, "0.6.9"));
-  EXPECT_FALSE(Predates(feature::kServing, "0.7.0"));
+  EXPECT_TRUE(Predates(feature::kServing, "0.7.9"));
+  EXPECT_FALSE(Predates(feature::kServing, "0.8.0"));
   EXPECT_FALSE(Predates(feature::kServing, ""));
 }
 
 TEST(Features, AnErrorNamesTheMemberAndTheWayOut) {
   EXPECT_EQ(WhyHeldBack(feature::kServing, "A", "0.1.0"),
-            "this release of Gyre needs version 0.7.0 on every member, but A runs 0.1.0; "
+            "this release of Gyre needs version 0.8.0 on every member, but A runs 0.1.0; "
             "nothing was changed. Upgrade all nodes by one release at a time");
 }
 

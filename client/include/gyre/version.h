@@ -5,7 +5,7 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 /// Major, minor, patch.
-inline constexpr char kVersion[] = "0.8.0";
+inline constexpr char kVersion[] = "0.9.0";
 
 }  // namespace sdk_v1
 }  // namespace gyre

@@ -3,7 +3,7 @@
 image:
   # Build it with deploy/docker/Dockerfile, and push it to your registry.
   repository: gyre
-  # Empty means the chart's version. The chart needs 0.7 or later.
+  # Empty means the chart's version. The chart needs 0.8 or later.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.

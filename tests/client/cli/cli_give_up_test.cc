@@ -24,7 +24,7 @@ class GiveUpTest : public CommandTest {
     topology().set_layout_epoch(8);
     topology().set_active_layouts(1);
     topology().set_answered_by(kLiving);
-    AddMember(kLiving, node.address()).mutable_facts()->set_version("0.8.0");
+    AddMember(kLiving, node.address()).mutable_facts()->set_version("0.9.0");
     AddMember(kDead, kDeadAddress).set_state(v1::Node::DOWN);
     node.given_up.add_given_up(kDead);
     node.given_up.add_loss("writes with W=1");
@@ -127,7 +127,7 @@ TEST_F(GiveUpTest, TheStatusSaysWhatIsStuckAndTheWayOut) {
   ASSERT_EQ(Gyre({"cluster", "status"}), kDone) << err;
   EXPECT_THAT(out, HasSubstr(" VERSION  SCRUBBED\n"));
   EXPECT_THAT(out, HasSubstr(" up, layout vote lost "));
-  EXPECT_THAT(out, HasSubstr(" 0.8.0    -\n"));
+  EXPECT_THAT(out, HasSubstr(" 0.9.0    -\n"));
   EXPECT_THAT(out, HasSubstr(" given up "));
   EXPECT_THAT(out, HasSubstr("members and keyspaces cannot be changed: too few votes\n"
                              "rebalance: waits for node b\nDegraded: 1 of 2 nodes is up.\n"));

@@ -28,9 +28,9 @@ class StatusScreen : public testing::Test {
 Healthy: 3 of 3 nodes are up. Tolerates one node failure.
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up     33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up     33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -85,9 +85,9 @@ Problem: db-3 is down (began 12s ago).
       gyre cluster give-up db-3
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  down   33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  down   33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -116,9 +116,9 @@ Problem: Members and keyspaces cannot be changed.
   Bring all members up. Their votes are then restored automatically.
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  down   33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  down   33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  down   33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  down   33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -138,9 +138,9 @@ Under way: db-3 is catching up on missed writes.
       gyre cluster status --wait
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up     33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  up     33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up     33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -161,9 +161,9 @@ Under way: db-2 is refilling its store (began 3m20s ago).
       gyre cluster moves
 
 NODE  ID        ADDRESS    STATE      SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up         33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  refilling  33.3%     90  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up         33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up         33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  refilling  33.3%     90  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up         33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -183,10 +183,10 @@ Under way: A rebalance is 25.0% done, with about 5m left.
       gyre cluster moves pause
 
 NODE  ID        ADDRESS    STATE  SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up     25.0%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  up     25.0%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up     25.0%  1,200  48 KiB  0.8.0
-db-4  a0000004  db-4:7400  up     25.0%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up     25.0%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  up     25.0%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up     25.0%  1,200  48 KiB  0.9.0
+db-4  a0000004  db-4:7400  up     25.0%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -207,9 +207,9 @@ Problem: db-2 refuses writes (began 45s ago).
       ssh db-2 sudo journalctl -u gyred -n 50
 
 NODE  ID        ADDRESS    STATE      SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up         33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  read-only  33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up         33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up         33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  read-only  33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up         33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: none
 )");
@@ -231,9 +231,9 @@ Problem: db-2 has a damaged store.
       ssh db-2 sudo journalctl -u gyred -n 50
 
 NODE  ID        ADDRESS    STATE    SHARE   KEYS    DISK  VERSION
-db-1  a0000001  db-1:7400  up       33.3%  1,200  48 KiB  0.8.0
-db-2  a0000002  db-2:7400  damaged  33.3%  1,200  48 KiB  0.8.0
-db-3  a0000003  db-3:7400  up       33.3%  1,200  48 KiB  0.8.0
+db-1  a0000001  db-1:7400  up       33.3%  1,200  48 KiB  0.9.0
+db-2  a0000002  db-2:7400  damaged  33.3%  1,200  48 KiB  0.9.0
+db-3  a0000003  db-3:7400  up       33.3%  1,200  48 KiB  0.9.0
 
 Last complete backup: 2h ago
 )");

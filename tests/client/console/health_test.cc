@@ -286,7 +286,7 @@ TEST(Health, WarningsLeaveItHealthyUntilTheyAreUrgent) {
   cluster.status.set_last_backup_ms(1);
   cluster.facts(1).set_damage_met(1);
   cluster.facts(2).set_rows_healed(1);
-  cluster.facts(3).set_version("0.7.0");
+  cluster.facts(3).set_version("0.8.0");
   cluster.AddNode();
   cluster.SetMetric(2, "gyre_certificate_expiry_seconds", kNowS + 864'000);
   EXPECT_EQ(Gist(cluster), "healthy past-damage healed certificate backup waiting versions");

@@ -42,7 +42,7 @@ struct MadeUpCluster {
     added.set_weight(1);
     added.set_state_ms(86'400'000);
     facts(number).set_layout_epoch(1);
-    facts(number).set_version("0.8.0");
+    facts(number).set_version("0.9.0");
     facts(number).set_keys(1200);
     facts(number).set_keys_exact(true);
     facts(number).set_occupied_bytes(48 << 10);

@@ -72,30 +72,24 @@ class MixedReleases(unittest.TestCase):
 
 @needs_programs("GYRED_RELEASED")
 class PlainWrites(unittest.TestCase):
-    def use(self, node, program, orders_writes):
-        node.stop()
-        node.program = program
-        self.cluster.start()
-        wait_until("the nodes know each other's releases", lambda: all(
-            each.topology().orders_writes == orders_writes for each in self.cluster.nodes))
-
-    def test_they_are_ordered_only_while_all_members_can_and_a_downgrade_loses_nothing(self):
+    def test_both_releases_order_them_and_a_downgrade_loses_nothing(self):
         disks = self.enterContext(SmallDisks(3, 160 << 20))
         self.cluster = Cluster(3, data_dirs=[os.path.join(path, "data") for path in disks.paths])
         new, _, old = nodes = self.cluster.nodes
         old.program = os.environ["GYRED_RELEASED"]
         self.enterContext(self.cluster)
-        self.assertFalse(new.topology().orders_writes)
+        wait_until("all nodes order writes", lambda: all(node.topology().orders_writes for node in nodes))
         keys = [b"stays", b"expires", b"is deleted"]
         for key in keys:
             old.put(key, b"first")
-        self.use(old, GYRED, orders_writes=True)
+        old.stop()
+        old.program = GYRED
+        self.cluster.start()
         old.stop()  # It misses the writes that raise the floor.
         for key in keys:
             new.put(key, b"second", **({"ttl_ms": 5000} if key == b"expires" else {}))
         old.program = os.environ["GYRED_RELEASED"]
         self.cluster.start()
-        wait_until("the rules are off", lambda: not any(node.topology().orders_writes for node in nodes))
 
         for index in range(len(nodes)):
             disks.fill(index, spare=50 << 20)

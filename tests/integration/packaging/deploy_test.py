@@ -143,8 +143,8 @@ class DebianPackages(unittest.TestCase):
             output("dpkg", "-x", package, root)
         programs = {**ENVIRONMENT, "LD_LIBRARY_PATH": os.path.join(root, "usr", "lib")}
         gyre = os.path.join(root, "usr", "bin", "gyre")
-        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.8.0\n")
-        self.assertIn("gyred 0.8.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
+        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.9.0\n")
+        self.assertIn("gyred 0.9.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
         # The settings that the package brings are whole and right.
         shown = output(os.path.join(root, "usr", "bin", "gyred"), "--config", os.path.join(root, "usr/share/gyre/gyred.toml"),
                        "--print-config", environment=programs)

@@ -47,7 +47,7 @@ void Greet(const std::string&), Lead(uint64_t);
 extern gyre::Client client;
 """
 USES = {
-    "members": "3 members, client 0.8.0\n",
+    "members": "3 members, client 0.9.0\n",
     "deletes": "d/e\n",
     "refused": "INVALID_ARGUMENT: endpoints is empty: give at least one HOST:PORT\n",
 }
@@ -154,7 +154,7 @@ class Package(ClusterTest):
 
     def test_by_pkg_config(self):
         environment = {**ENVIRONMENT, "PKG_CONFIG_PATH": os.path.join(self.lib, "pkgconfig"), "LD_LIBRARY_PATH": self.lib}
-        self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.8.0\n")
+        self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.9.0\n")
         flags = shlex.split(self.tool("pkg-config", "--cflags", "--libs", "gyre", environment=environment))
         application = os.path.join(self.directory, "application")
         self.tool("g++", "-std=c++20", os.path.join(APPLICATION, "main.cc"), *flags, "-o", application)

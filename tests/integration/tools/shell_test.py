@@ -20,7 +20,7 @@ class Shell(ClusterTest):
     def test_commands_one_a_line(self):
         result = self.shell("# a comment", "put 'a key' \"its value\"", "get 'a key'", "", "version")
         self.assert_exit(0, result)
-        self.assertEqual(result.stdout, b"its value\ngyre 0.8.0\n")
+        self.assertEqual(result.stdout, b"its value\ngyre 0.9.0\n")
         self.assert_exit(3, self.shell("get nothing"))
         self.assert_exit(2, self.shell("put 'k", "nonsense"), "a quote is not closed")
         self.assert_exit(3, self.shell("get nothing", "exit", "version"))  # as of any shell: that of the last command
