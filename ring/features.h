@@ -27,10 +27,6 @@ namespace feature {
 inline constexpr Feature kServing = {kOwnLevel - 1, "this release of Gyre needs",
                                      "Upgrade all nodes by one release at a time"};
 
-// An older coordinator ignores the objections of replicas (server/core/coordinator/objections.h), so its
-// writes could fall below a record's floor.
-inline constexpr Feature kOrderedWrites = {8, "ordered writes need", "Upgrade it"};
-
 }  // namespace feature
 
 // 0 unless `version` begins with MAJOR.MINOR, both below 1000.

@@ -403,7 +403,6 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (first) replica_.state().OnFirstLayout(turn, config_.restarted);
   if (!has_peers) replica_.state().OnNoPeers();
   if (others) adopted_before_ = coordinator_.next_op();
-  if (first && config_.restarted && has_peers) restarts_.Started(turn);
   if (first) replica_.Begin(turn);
   if (first) exchange_.Wake(turn);
   if (others) {

@@ -63,11 +63,6 @@ struct ThreeReplicas : testing::Test {
     return write;
   }
 
-  void StopOrderingAt(size_t node) {
-    Layouts layouts = c.core(node).layouts();
-    layouts.orders_writes = false;
-    c.node(node).Push(NewLayouts{layouts});
-  }
   // B's clock is a second ahead. B and C acknowledge the put, and A misses it.
   void PutAheadWithoutA(const PutCall& put) {
     c.node(kB).WakeLater(1000);
@@ -433,36 +428,6 @@ TEST_F(ThreeReplicas, ARestoredValueSurvivesAnEarlierPlainDelete) {
   restored.write_id = kId;
   c.Put(kA, restored);
   EXPECT_EQ(Read(), Values{"milk"});
-}
-
-TEST_F(ThreeReplicas, ANodeThatDoesNotOrderWritesYetStillStampsAboveTheFloor) {
-  StopOrderingAt(kA);
-  PutAheadWithoutA(PutOf("milk"));
-  c.Put(kA, PutOf("tea"));
-  EXPECT_EQ(Read(), (Values{"milk", "tea"}));
-}
-
-TEST_F(ThreeReplicas, BesideThePreviousReleaseANodeWhoseDiskHasRecoveredReadsFirst) {
-  for (const size_t node : {kA, kB, kC}) StopOrderingAt(node);
-  c.node(kA).SetDiskFull(true);
-  c.Run(Seconds(30));
-  c.Put(kB, PutOf("milk"));
-  c.Run(Millis(20));
-  c.node(kA).SetDiskFull(false);
-  c.Run(Millis(1));
-  c.Put(kA, PutOf("tea"));
-  EXPECT_EQ(Read(), Values{"tea"});
-}
-
-TEST_F(ThreeReplicas, BesideThePreviousReleaseNoWriteRaisesTheFloorAndNoGetWaits) {
-  for (const size_t node : {kA, kB, kC}) StopOrderingAt(node);
-  ReachOnly(kA, PutOf("milk"));
-  ReachOnly(kB, PutOf("tea"));
-  stores = 0;
-  EXPECT_EQ(Read(), (Values{"milk", "tea"}));
-  EXPECT_EQ(stores, 0);
-  c.Delete(kC, DeleteOf());
-  EXPECT_EQ(Read(), Values{});
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
-// A restart leaves no sibling and fails no call, and a retry replaces only what came well before it. That is
-// so even during an upgrade, when writes are not ordered.
+// A restart leaves no sibling and fails no call.
 #include "tests/cases/scripted_cluster.h"
 
 namespace gyre::cases {
@@ -9,9 +8,6 @@ struct Restarting : testing::Test {
   using Texts = std::vector<std::string>;
   Restarting() { cluster.Run(Seconds(1)); }
   uint64_t NowMs() { return cluster.node(0).Time().wall_ms; }
-  void Retry(uint64_t begun_ms) {
-    cluster.Put(1, {.key = "k", .value = "retry", .write_id = {7, 7}, .retry = true, .begun_ms = begun_ms});
-  }
   // Node 0 misses "second", and no repair brings it.
   void RestartBehind() {
     cluster.Put(0, {.key = "k", .value = "first", .w = kAll});
@@ -26,17 +22,16 @@ struct Restarting : testing::Test {
     ASSERT_EQ(cluster.OnDisk(0, "k").versions.at(0).value, "first");
   }
 
-  ScriptedCluster cluster{{.orders_writes = false}};
+  ScriptedCluster cluster;
 };
 
-TEST_F(Restarting, ANodeThatIsStillOwedHintsReplacesWhatItMissed) {
+TEST_F(Restarting, ARestartedNodeReplacesWhatItMissed) {
   RestartBehind();
-  cluster.Run(Restarts::kAftermath + Restarts::kAftermath);
   cluster.Put(0, {.key = "k", .value = "third"});
   EXPECT_EQ(cluster.Values(1, "k"), Texts{"third"});
 }
 
-TEST_F(Restarting, APutForOneReplicaDoesWithoutTheRead) {
+TEST_F(Restarting, APutForOneReplicaNeedsNoPeer) {
   RestartBehind();
   cluster.SetFilter([](size_t, size_t, const Message&) { return false; });
   EXPECT_TRUE(cluster.Ask(0, PutCall{.key = "k", .value = "peers hang", .w = kOne}).status.ok());
@@ -81,25 +76,6 @@ TEST_F(Restarting, APeerThatIsStillLinkedLongAfterItsNoticeCountsAsUp) {
   EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(1, GetCall{.key = "k", .r = kAll}).status));
   cluster.Run(Seconds(1));
   EXPECT_EQ(cluster.Ask(1, GetCall{.key = "k", .r = kAll}).status, absl::OkStatus());
-}
-
-TEST_F(Restarting, ARetryReplacesAnOldValueButNoLaterOneOfASlowClock) {
-  const std::string nothing_seen = cluster.Get(0, {.key = "k"}).context;
-  cluster.Put(2, {.key = "k", .value = "old"});
-  cluster.Run(Millis(600));
-  const uint64_t begun_ms = NowMs();
-  cluster.node(2).WakeLater(-static_cast<int64_t>(NodeLimits().drift_ms));
-  cluster.Put(2, {.key = "k", .value = "later", .context = nothing_seen});
-  cluster.Run(Seconds(3));
-  Retry(begun_ms);
-  EXPECT_EQ(cluster.Values(0, "k"), (Texts{"later", "retry"}));
-}
-
-TEST_F(Restarting, ARetryFromTheFutureReplacesNothing) {
-  cluster.Put(0, {.key = "k", .value = "old"});
-  cluster.Run(Seconds(3));
-  Retry(NowMs() + 60'000);
-  EXPECT_EQ(cluster.Values(0, "k"), (Texts{"old", "retry"}));
 }
 
 // Under last-write-wins, such a timestamp would hide a later put of another coordinator.

@@ -23,7 +23,7 @@ ScriptedCluster::ScriptedCluster(Options options) : world_(1, /*tracing=*/false)
   Layout layout = options.layout ? *options.layout : FirstLayout(std::move(members));
   for (KeyspaceSpec& keyspace : options.keyspaces) layout = *WithKeyspace(layout, std::move(keyspace));
   view_ = *MakeView(std::move(layout));
-  layouts_ = {.view = view_, .orders_writes = options.orders_writes};
+  layouts_ = {.view = view_};
   sim::SimNode::Host& host = *this;
   for (int i = 1; i <= options.nodes; ++i) {
     nodes_.push_back(

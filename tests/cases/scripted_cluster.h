@@ -40,7 +40,6 @@ class ScriptedCluster final : private sim::SimNode::Host {
     NodeLimits limits = {};
     std::vector<KeyspaceSpec> keyspaces = {};  // beside "default"
     std::optional<Layout> layout = {};         // the first one, instead of `members`; node i has the id i + 1
-    bool orders_writes = true;                 // as in Layouts, until the first movement
   };
   ScriptedCluster() : ScriptedCluster(Options()) {}
   explicit ScriptedCluster(Options options);

@@ -144,7 +144,7 @@ function put(kv, fields) {
 
 function remove(kv, fields) {
   return write(kv, 'Delete', fields, (request, topology) => {
-    // During an upgrade, any other retry could delete a value that was written after the call.
+    // At a node that does not order writes, any other retry could delete a value that was written after the call.
     const conflict = topology.keyspaces.find(({name}) => name === (request.keyspace || 'default'))?.conflict;
     return topology.orders_writes || conflict === 'linearizable' || (conflict === 'siblings' && Boolean(request.context));
   });

@@ -139,7 +139,7 @@ def delete(kv, key, **fields):
     request = kv_pb2.DeleteRequest(key=key, **fields)
 
     def is_safe_to_retry(topology):
-        # During an upgrade, any other retry could delete a value that was written after the call.
+        # At a node that does not order writes, any other retry could delete a value that was written after the call.
         conflict = {k.name: k.conflict for k in topology.keyspaces}.get(request.keyspace or "default")
         return topology.orders_writes or conflict == "linearizable" or (conflict == "siblings" and request.HasField("context"))
 

@@ -298,8 +298,7 @@ void Clients::Retry(Client& client, EventId id, Call call, size_t node, const Ca
     if (result != nullptr && result->refusal) write.timestamp_limit_ms = result->refusal->stamp_ms;
   });
   if (auto* const put = std::get_if<PutCall>(&call)) put->begun_ms = put->stamp_ms;
-  const bool is_safe =
-      !event.is_delete || (has_stamp && cluster_.invariants().last_unordered_at() < event.start);
+  const bool is_safe = !event.is_delete || has_stamp;
   if (!is_safe || event.attempts >= kAttemptsMax || random.Chance(0.3)) {
     --client.outstanding;
     return;
@@ -357,7 +356,6 @@ void Clients::Describe(History::Read& read, const GroupCall& call) {
     if (cluster_.ledger().HasLostEveryDelete(row_key, value)) read.may_return.push_back(value);
     if (cluster_.invariants().DotsOf(value).size() > 1) read.stamped_again.push_back(value);
   }
-  read.ordered_since = cluster_.invariants().last_unordered_at();
   read.leavers = LeaversOf(read.key, read.start);
   if (world_.regions()) {
     read.n = GroupOfCaller(keyspace, call.region).copies;

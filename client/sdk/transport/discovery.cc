@@ -297,7 +297,6 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
   if (has_nodes && (replaced || !IsOutdated(topology))) unwanted = Follow(topology);
   if (topology.orders_writes() != keyspaces_->orders_writes())
     SetKeyspaces(keyspaces_->WithOrdersWrites(topology.orders_writes()));
-  routes_.NoteRelease(topology.orders_writes());
   absl::Status admitted = region_.Admits(origin, book_[peer].address);
   routes_.NoteAnswer(peer, admitted.ok());
   lock.unlock();

@@ -28,7 +28,6 @@ uint64_t ShortRoundTokens::ReceivedFrom(NodeId peer) const {
 
 bool AllowsShortRounds(const Turn& turn, const ReplicaSet& replicas, const ShortRoundTokens& tokens) {
   if (replicas.size() != 3 || turn.layouts.moving() || replicas.SlotOf(turn.self) < 0) return false;
-  if (!turn.layouts.orders_writes) return false;  // Some member runs the previous release.
   int far_peers = 0;
   for (const NodeId node : replicas.ids()) {
     if (turn.conditions.any_impaired() && (!turn.conditions.CanStore(node, /*is_delete=*/false) ||

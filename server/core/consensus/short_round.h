@@ -29,9 +29,8 @@
 //      message that brings the token also tells A if its disk is an older copy, so A knows before it offers.
 //   5. An offer carries A's stable cut, and B refuses a cut below the GC watermark. Otherwise B might have
 //      erased a newer row that had deleted the base's value, and would now bring that value back.
-//   6. An offer has a type of its own on the wire, and only a node that has issued a token gets it. A node of
-//      the previous release would take an extended Propose for an ordinary accept. As for any proposal, both
-//      nodes must also have the same placement of keys (Node::WorksByOther).
+//   6. Only a node that has issued a token gets an offer. As for any proposal, both nodes must also have the
+//      same placement of keys (Node::WorksByOther).
 //
 // Two more rules do not affect safety, but keep the outcome of a write certain when two proposers meet:
 //

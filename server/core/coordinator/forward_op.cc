@@ -14,13 +14,12 @@ namespace {
 // From when an ordinary write may be retried elsewhere, in the cluster's time. Only a client that sets limits
 // is known to do so.
 template <typename KeyCall>
-uint64_t WhenClientRetries(const KeyCall& call, ConflictRule rule, bool orders_writes) {
+uint64_t WhenClientRetries(const KeyCall& call, ConflictRule rule) {
   if constexpr (!std::is_same_v<KeyCall, GetCall>) {
     constexpr uint64_t kRetryLeadMs = 250;  // The SDK may retry a plain write this long before its limit.
     if (call.timestamp_limit_ms == 0 || call.write_id.empty() || call.retry) return UINT64_MAX;
     if (rule == ConflictRule::kSiblings && call.context) return 0;
-    if (orders_writes) return call.timestamp_limit_ms - std::min(call.timestamp_limit_ms, kRetryLeadMs);
-    if (std::is_same_v<KeyCall, PutCall>) return call.timestamp_limit_ms;
+    return call.timestamp_limit_ms - std::min(call.timestamp_limit_ms, kRetryLeadMs);
   }
   return UINT64_MAX;
 }
@@ -60,8 +59,7 @@ void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
       [&](auto& each) {
         keyspace_ = each.keyspace;
         key_ = each.key;
-        if (!keyspace.linearizable())
-          client_retries_ms_ = WhenClientRetries(each, keyspace.conflict, turn.layouts.orders_writes);
+        if (!keyspace.linearizable()) client_retries_ms_ = WhenClientRetries(each, keyspace.conflict);
         if (keyspace.linearizable() && !origin().failed_over) retry_ = RegisterRetryOf(each);
         turn.Send(to_, id(), peer::Forward{std::move(each), timeout});
       },

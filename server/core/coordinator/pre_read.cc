@@ -33,7 +33,7 @@ Micros LastMomentToBegin(const Turn& turn, const WriteRequest& request, Micros d
 }
 
 Gather GatherFor(const Turn& turn, const WriteRequest& request, std::string_view region) {
-  if (request.restores) {
+  if (request.is_restore()) {
     const KeyspaceSpec& keyspace = AsRead(turn, *request.keyspace);
     const int need = ReadersBeforeRestore(turn.reads()->ReplicationOf(keyspace).GroupOf(region));
     return {ReplicaSet::Of(*turn.reads(), keyspace, request.token), need, request.row_key};
@@ -48,15 +48,22 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
                                         const Record& local, const WriteRoute& route,
                                         bool coordinates_as_fallback) {
   using enum PreReadReason;
-  assert(!request.restores);
   const std::optional<CausalContext>& context = request.context;
-  if (request.is_retry()) return kRetry;
-  if (request.is_delete() && !context) {
-    const bool after_sloppy_outage =
-        !request.keyspace->strict &&
-        (coordinates_as_fallback || env.replica.expected_hints().any(turn.now.steady));
-    if (!request.is_ordered || after_sloppy_outage) return kDeleteWithoutContext;
+  bool relies_on_clock = false;  // Without a majority, nobody may object to a timestamp that is too low.
+  switch (request.kind) {
+    case WriteKind::kRestore:
+      return kRestore;
+    case WriteKind::kPlain:
+    case WriteKind::kPutWithContext:
+      if (request.is_retry()) return kRetry;
+      relies_on_clock = !route.needs_majority();
+      break;
+    case WriteKind::kDeleteWithContext:
+      break;
   }
+  if (request.is_delete() && !context && !request.keyspace->strict &&
+      (coordinates_as_fallback || env.replica.expected_hints().any(turn.now.steady)))
+    return kDeleteWithoutContext;
   if (!request.is_delete() && request.put()->keep_expiry) return kKeepsExpiry;
   if (!env.replica.state().IsComplete(request.row_key)) return kCopyIncomplete;
   if (HasFutureContext(turn, env.limits, request, local)) return kFutureContext;
@@ -64,11 +71,7 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
   if (context && AddsToFullPartition(env, request, local)) return kFullPartition;
 
   if (coordinates_as_fallback) return std::nullopt;  // No primary replica is up for a best-effort read.
-  const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
-  if (!request.is_ordered && has_siblings && !context && env.restarts.Unsettles(route.replicas))
-    return kRecentRestart;
-  const bool timestamps_decide = request.is_ordered ? !route.needs_majority() : !has_siblings;
-  if (timestamps_decide && WritesMayBeAheadOfClock(turn, env, local)) return kClockSkew;
+  if (relies_on_clock && WritesMayBeAheadOfClock(turn, env, local)) return kClockSkew;
   return std::nullopt;
 }
 
@@ -81,7 +84,7 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
       mint_floor_(env.replica.watermarks().timestamp_floor()),
       gather_(GatherFor(turn, request, region)) {
   const Micros now = turn.now.steady;
-  if (reason == PreReadReason::kRecentRestart || reason == PreReadReason::kClockSkew) {
+  if (reason == PreReadReason::kClockSkew) {
     skip_at_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
     env.ops.SetAlarm(*skip_at_, op);
   }
@@ -91,11 +94,11 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
   // Only this write is sure to remove every version that it reads.
   if (reason == PreReadReason::kDeleteWithoutContext) gather_.OmitValues();
   if (request.is_retry()) {
-    const bool marks = request.keyspace->conflict == ConflictRule::kSiblings && !request.is_plain;
+    const bool marks = request.keyspace->conflict == ConflictRule::kSiblings && !request.is_plain();
     gather_.AskAbout(request.write_id(), marks, request.timestamp_floor_ms());
   }
   gather_.Start(turn, op, env.replica.cuts());
-  for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
+  for (int i = 0; request.is_restore() && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
   // A write is usually retried because a replica hangs, and it has little time left for a hedged request.
   if (reason == PreReadReason::kRetry) gather_.AskNext(turn, op);
   env.ops.SetAlarm(now + env.read_latencies.For(turn, fanout.replicas(), fanout.quorum().need()).p95(), op);
@@ -116,7 +119,7 @@ void PreRead::OnAlarm(const Turn& turn) {
 bool PreRead::done() const {
   const Fanout& fanout = gather_.fanout();
   if (timed_out_ || fanout.verdict() == Verdict::kLost) return true;
-  if (request_.restores && fanout.waiting()) return false;
+  if (request_.is_restore() && fanout.waiting()) return false;
   // The outstanding answer may show that the previous attempt is complete.
   const Gather::Recall recall = gather_.recall();
   if (recall.witnesses > 0 && !recall.is_complete() && fanout.waiting() && !hedged_) return false;
@@ -144,7 +147,8 @@ absl::Status PreRead::CheckEnoughAnswers(const Turn& turn, int w) const {
         {quorum.acks(), quorum.need()});
   }
 
-  const KeyspaceSpec* const restored = request_.restores ? view_->Keyspace(request_.keyspace->id) : nullptr;
+  const KeyspaceSpec* const restored =
+      request_.is_restore() ? view_->Keyspace(request_.keyspace->id) : nullptr;
   if (restored == nullptr) return absl::OkStatus();
   const std::optional<std::string_view> region = UnreadRegion(*view_, *restored, readers.ids(), quorum);
   if (!region) return absl::OkStatus();

@@ -16,20 +16,18 @@ enum class PreReadReason : uint8_t {
   // For these reasons, the write fails if the read does.
   kRestore,               // A value from a backup must not replace a live one.
   kRetry,                 // An earlier attempt may have reached other replicas.
-  kDeleteWithoutContext,  // It is not ordered, or fallbacks may have acknowledged the put that it deletes.
+  kDeleteWithoutContext,  // Fallbacks may have acknowledged the put that it deletes.
   kKeepsExpiry,           // The put inherits the expiry of the current value.
   kCopyIncomplete,        // This node is still fetching the key's range.
   kFutureContext,         // The context is valid only if another replica has seen its writes.
   kMissedWritersLastPut,  // Only a record with the writer's last put says what that put superseded.
   kFullPartition,         // The put is allowed only if another replica has the key.
 
-  // For these, the read is best effort, so that a write with W = 1 still works without any peer.
-  kRecentRestart,  // The put is not ordered, so a write that the local copy lacks would survive as a sibling.
-  kClockSkew,      // The local copy may lack a write with a future timestamp, and no majority would object.
+  // This read is best effort, so that a write with W = 1 still works without any peer.
+  kClockSkew,  // The local copy may lack a write with a future timestamp, and no majority would object.
 };
 
 // Why the write must read first, if it must. `local` is the coordinator's copy.
-// REQUIRES: it is not a restore; those always read.
 std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, const WriteRequest& request,
                                         const Record& local, const WriteRoute& route,
                                         bool coordinates_as_fallback);

@@ -160,8 +160,7 @@ bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged,
 bool ReadOp::StartWriteBack(const Turn& turn, const CutRecord& merged) {
   constexpr Micros kUsualSync = Millis(10);
   const Fanout& fanout = gather_.fanout();
-  if (!turn.layouts.orders_writes || fanout.quorum().need() < Majority(fanout.replicas().size()))
-    return false;
+  if (fanout.quorum().need() < Majority(fanout.replicas().size())) return false;
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(keyspace_.id);
   const std::string_view region = origin().region(turn);
   if (keyspace == nullptr || !KnowsGroup(turn, *keyspace, region)) return false;

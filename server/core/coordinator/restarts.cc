@@ -1,11 +1,10 @@
-// Who stops, who has released whom, and whose keys have another coordinator.
+// Who stops, and who has released whom.
 #include "server/core/coordinator/restarts.h"
 
 namespace gyre {
 
 void Restarts::Stop(const Turn& turn) {
   patience_ = turn.now.steady + kReleasePatience;
-  Unsettle(turn, turn.self);
   awaited_ = turn.up;
   awaited_.erase(turn.self);
 }
@@ -13,13 +12,9 @@ void Restarts::Stop(const Turn& turn) {
 void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::Notices& state, OpId next_op,
                      absl::flat_hash_set<NodeId>& up) {
   if (state.releases) awaited_.erase(from);
-  if (restarted_ && heard_.insert(from).second && state.owes_hints) Started(turn);  // a link that came late
-  // Only after a start. Under overload hints come and go all the time, and more reads would add to it.
-  if (state.owes_hints && unsteady_.contains(turn.self)) Started(turn);
   const auto leaver = leavers_.find(from);
   if (state.stopping && up.erase(from) > 0) {
     leavers_[from] = {op, next_op, turn.now.steady + kStopMax};
-    Unsettle(turn, from);
   } else if (!state.stopping && leaver != leavers_.end() && op > leaver->second.said_by) {
     leaver->second.gone_by = turn.now.steady;  // that was a late word of its last life
   }
@@ -32,7 +27,6 @@ bool Restarts::PeerLost(NodeId node) {
 
 std::vector<NodeId> Restarts::Tick(Micros now, const std::function<bool(OpId)>& any_before) {
   if (patience_ && now >= *patience_) awaited_.clear();
-  std::erase_if(unsteady_, [&](const auto& each) { return now >= each.second; });
   std::vector<NodeId> released;
   for (auto& [node, leaver] : leavers_) {
     if (leaver.released || any_before(leaver.begun_before)) continue;
@@ -69,13 +63,6 @@ std::vector<NodeId> Restarts::stopping_peers() const {
   nodes.reserve(leavers_.size());
   for (const auto& [node, leaver] : leavers_) nodes.push_back(node);
   return nodes;
-}
-
-bool Restarts::Unsettles(const ReplicaSet& replicas) const {
-  for (int slot = 0; !unsteady_.empty() && slot < replicas.size(); ++slot) {
-    if (replicas.Counts(slot) && unsteady_.contains(replicas.primary(slot))) return true;
-  }
-  return false;
 }
 
 }  // namespace gyre

@@ -2,10 +2,6 @@
 //
 // A node that is to stop says so first. Each peer then begins nothing more with it, and *releases* it when
 // the calls that it began before have ended. docs/design/restarts.md has the whole sequence.
-//
-// A restart also gives keys another coordinator, whose row may lack the last write. Until all members order
-// writes (Layouts::orders_writes), a put without a context would leave that write as a sibling. So for some
-// seconds such puts read a quorum first. The same applies when a disk fills up or recovers.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
@@ -14,7 +10,6 @@
 #include <optional>
 #include <vector>
 
-#include "server/core/layout/replica_set.h"
 #include "server/core/message/turn.h"
 
 namespace gyre {
@@ -24,18 +19,9 @@ class Restarts {
  public:
   // A peer may hang, and then never releases this node.
   static constexpr Micros kReleasePatience = Seconds(2);
-  // So long after its last sign, a restart still makes puts read.
-  static constexpr Micros kAftermath = Seconds(10);
   // Longer than all stages of a stop. A peer that is still linked by then does not stop after all.
   static constexpr Micros kStopMax = Seconds(10);
 
-  // This node has started on a store that was used before.
-  void Started(const Turn& turn) {
-    restarted_ = true;
-    Unsettle(turn, turn.self);
-  }
-  // The keys of `node` get another coordinator, or get their usual one back.
-  void Unsettle(const Turn& turn, NodeId node) { unsteady_[node] = turn.now.steady + kAftermath; }
   // This node is to stop. The peers that are up must be told.
   void Stop(const Turn& turn);
   bool stopping() const { return patience_.has_value(); }
@@ -63,8 +49,6 @@ class Restarts {
   }
   // Sorted; they are still linked.
   std::vector<NodeId> stopping_peers() const;
-  // One of these replicas restarts, or has just done so.
-  bool Unsettles(const ReplicaSet& replicas) const;
 
  private:
   struct Leaver {
@@ -74,12 +58,9 @@ class Restarts {
     bool released = false;
   };
 
-  bool restarted_ = false;
-  absl::flat_hash_set<NodeId> heard_;  // since then
   std::optional<Micros> patience_;
   absl::flat_hash_set<NodeId> awaited_;
   std::map<NodeId, Leaver> leavers_;
-  std::map<NodeId, Micros> unsteady_;  // until when
 };
 
 }  // namespace gyre

@@ -84,26 +84,22 @@ void WriteOp::Run(const Turn& turn) {
 
   // An ordinary put takes none of these branches.
   if (MustWaitAtGate(base)) return;
-  if (request_.restores) return Restore(turn, base);
+  if (request_.is_restore()) return Restore(turn, base);
   // A plain dot would replace all values, although this put may add none.
-  if (request_.is_plain && IsSuperseded(base.record, request_.write_id()))
+  if (request_.is_plain() && IsSuperseded(base.record, request_.write_id()))
     return ReplicateEarlierAttempt(turn, base);
   if (second_round_) return AddVersion(turn, base, second_round_->above);
   if (!request_.is_delete() && FindWrite(base.record, request_.write_id()) != nullptr) {
     // That attempt may have lost against an earlier write, which only a majority can rule out.
     const bool may_have_lost =
-        request_.is_ordered && replicator_.route().needs_majority() && (request_.is_plain || !has_pre_read());
+        replicator_.route().needs_majority() && (request_.is_plain() || !has_pre_read());
     if (!may_have_lost) return ReplicateEarlierAttempt(turn, base);
     if (!request_.is_retry()) {
       request_.MarkAsRetry();
       return Restart(turn);
     }
   }
-  if (!has_pre_read()) {
-    const auto reason =
-        WhyPreRead(turn, env(), request_, base.record, replicator_.route(), coordinates_as_fallback());
-    if (reason) return StartPreRead(turn, *reason);
-  }
+  if (StartsPreRead(turn, base)) return;
   if (HasFutureContext(turn, env().limits, request_, base.record))
     return Refuse(turn, FutureContextError(request_, w()));
   if (request_.is_retry()) return ResolveRetry(turn, base);
@@ -117,9 +113,6 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t above) {
   Replica& replica = env().replica;
   replica.NoticeOwnDots(base.row->latest, found_.merged.record);
   if (request_.context) replica.NoticeOwnDots(base.row->latest, *request_.context);
-  if (request_.is_retry() && !request_.is_ordered && !request_.context)
-    request_.context =
-        ContextOfRetry(*request_.put(), base.record, env().clock.Ms(turn.now), env().limits.drift_ms);
 
   // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
   // earlier attempt or an objecting replica may have.
@@ -133,7 +126,7 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t above) {
   replica.PersistClock(turn, dot ? 0 : floor);
   if (!dot) return AwaitClock();  // Timestamps are reserved on disk first, so that no crash can repeat one.
   if (!request_.AllowsTimestamp(dot->counter)) return RefuseLateAttempt(turn, *dot);
-  if (request_.is_plain && request_.keyspace->conflict == ConflictRule::kSiblings)
+  if (request_.is_plain() && request_.keyspace->conflict == ConflictRule::kSiblings)
     dot->actor = PlainActorOf(dot->actor);
   objections_ = Objections(CheckNeeded(), *dot);
 
@@ -146,11 +139,16 @@ peer::OrderCheck WriteOp::CheckNeeded() const {
   using enum peer::OrderCheck;
   const bool has_met_majority = second_round_ || found_.has_majority;
   if (has_met_majority || !replicator_.route().needs_majority()) return kNone;
-  if (request_.is_plain) return kAboveAll;
-  // Also if this node does not order writes: others may have begun to, or may have done so before a
-  // downgrade.
-  return !request_.is_delete() && request_.keyspace->conflict == ConflictRule::kSiblings ? kAboveFloor
-                                                                                         : kNone;
+  switch (request_.kind) {
+    case WriteKind::kPlain:
+      return kAboveAll;
+    case WriteKind::kPutWithContext:
+      return kAboveFloor;
+    case WriteKind::kDeleteWithContext:
+    case WriteKind::kRestore:
+      return kNone;
+  }
+  std::unreachable();
 }
 
 void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
@@ -168,7 +166,7 @@ void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
   const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter} : put.write_id;
   // The mark makes both versions of a put go together. Plain versions need none, because the floor removes
   // them.
-  const bool retried = (put.retry || (second_round_ && request_.context)) && !request_.is_plain;
+  const bool retried = request_.kind == WriteKind::kPutWithContext && (put.retry || second_round_);
   ApplyPut(record,
            {.dot = dot,
             .write_id = write_id,
@@ -212,7 +210,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   if (replaced_bytes_ != 0) env().replace_gate.KeepUntilDurable(replaced_bytes_);
   reservation_.Clear();
   replicator_.Start(turn, std::move(record), local_.cut(), objections_.check(), attempt());
-  if (replicator_.has_skipped_node() && request_.is_strict() && !request_.restores) {
+  if (replicator_.has_skipped_node() && request_.is_strict() && !request_.is_restore()) {
     replicator_.SendToFallbacks(
         turn, HoldersWithFallbacks(turn, *request_.keyspace, request_.token, origin().region(turn)));
   }
@@ -278,12 +276,17 @@ void WriteOp::PassGate(const Turn& turn) {
   Run(turn);
 }
 
-void WriteOp::StartPreRead(const Turn& turn, PreReadReason reason) {
-  assert(!has_pre_read());
+// Returns false if the write needs none, or has had it.
+bool WriteOp::StartsPreRead(const Turn& turn, const WriteBase& base) {
+  if (has_pre_read()) return false;
+  const std::optional<PreReadReason> reason =
+      WhyPreRead(turn, env(), request_, base.record, replicator_.route(), coordinates_as_fallback());
+  if (!reason) return false;
   stage_ = Stage::kPreReading;
   pre_read_ =
-      std::make_unique<PreRead>(turn, env(), id(), request_, origin().region(turn), reason, deadline_);
+      std::make_unique<PreRead>(turn, env(), id(), request_, origin().region(turn), *reason, deadline_);
   CheckPreRead(turn);
+  return true;
 }
 
 void WriteOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
@@ -350,7 +353,7 @@ void WriteOp::ReplicateEarlierAttempt(const Turn& turn, WriteBase& base) {
   const CausalContext reply_context = ContextAfterWrite(record, earlier->dot, request_.context_or_null());
   result_.expires_ms = earlier->expires_ms;
   // The mark tells replicas that other attempts of this put may still turn up.
-  const bool marked = request_.is_retry() && !request_.is_plain && MarkRetried(record, request_.write_id());
+  const bool marked = request_.is_retry() && !request_.is_plain() && MarkRetried(record, request_.write_id());
   Replicate(turn, base, marked ? std::make_shared<const std::string>(EncodeRecord(record)) : base.bytes,
             reply_context);
 }
@@ -363,8 +366,7 @@ void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
   const std::optional<uint64_t> floor =
       FloorOfRetry(request_, base.record, turn.time_ms, env().limits.drift_ms);
   // Any other put leaves its write id in the record, which also stops the earlier attempt.
-  if (!floor && (request_.is_plain || request_.keyspace->conflict == ConflictRule::kLastWriteWins))
-    return Refuse(turn, FloorTooHigh(w()));
+  if (!floor && request_.is_plain()) return Refuse(turn, FloorTooHigh(w()));
   AddVersion(turn, base, floor.value_or(0));
 }
 
@@ -372,7 +374,7 @@ void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
 // already has a live value, that value is replicated instead.
 void WriteOp::Restore(const Turn& turn, WriteBase& base) {
   if (!env().replica.cuts().known) return AwaitClock();
-  if (!has_pre_read()) return StartPreRead(turn, PreReadReason::kRestore);
+  if (StartsPreRead(turn, base)) return;
   Record& record = base.record;
   const uint64_t floor = std::max(found_.mint_floor, record.seen.Max());
   if (absl::Status status = CheckCanAddVersion(env(), request_, record, floor); !status.ok())
@@ -415,7 +417,7 @@ void WriteOp::OnAlarm(const Turn& turn) {
 }
 
 void WriteOp::TimeOut(const Turn& turn) {
-  if (request_.restores && stage_ == Stage::kPreReading) {
+  if (request_.is_restore() && stage_ == Stage::kPreReading) {
     return Refuse(turn, absl::UnavailableError(
                             "a restore reads every replica that is up, and one has not answered in time; "
                             "nothing was changed. Try again, or stop that node"));

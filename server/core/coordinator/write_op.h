@@ -11,6 +11,17 @@
 //   6. The write lingers (op_table.h) for the remaining replicas. Then StoreHintsAndEnd leaves a hint for
 //      each that has not acknowledged and has no fallback, and repair/handoff.h delivers the hints.
 //
+// The steps differ by the kind of the write (WriteKind):
+//
+//   kind                | supersedes              | a replica objects to | a retry
+//   --------------------+-------------------------+----------------------+--------------------------------
+//   plain               | every lower dot         | any higher dot       | reads first (write_retry.h)
+//   put with context    | what the context covers | a higher plain write | reads first
+//   delete with context | what the context covers | nothing              | is simply applied again
+//   restore             | no live value           | nothing              | reads first, as each attempt does
+//
+// Replicas object only if the write's quorum is a majority, and it has not read from a majority before.
+//
 // The *stable cut* is a timestamp up to which a replica has seen every write. It decides when tombstones may
 // be garbage-collected (replica/cuts.h).
 //
@@ -88,7 +99,7 @@ class WriteOp final : public CallOp {
 
   // Steps that few writes take.
   bool MustWaitAtGate(const WriteBase& base);
-  void StartPreRead(const Turn& turn, PreReadReason reason);
+  bool StartsPreRead(const Turn& turn, const WriteBase& base);
   void CheckPreRead(const Turn& turn);
   void StartSecondRound(const Turn& turn);
   void ReplicateEarlierAttempt(const Turn& turn, WriteBase& base);
@@ -110,7 +121,8 @@ class WriteOp final : public CallOp {
   const ReplicaSet& replicas() const { return replicator_.route().replicas; }
   // Its id is empty if no retry will ask about it.
   peer::Attempt attempt() const {
-    return {request_.is_ordered ? request_.write_id() : WriteId{}, request_.timestamp_limit_ms()};
+    const bool is_remembered = request_.is_plain() || request_.kind == WriteKind::kPutWithContext;
+    return {is_remembered ? request_.write_id() : WriteId{}, request_.timestamp_limit_ms()};
   }
   int w() const { return replicator_.route().need.need; }
 

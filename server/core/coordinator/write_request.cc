@@ -23,7 +23,6 @@ absl::Status SetContext(WriteRequest& request, const std::optional<std::string>&
 }
 
 absl::Status ValidateRestore(WriteRequest& request) {
-  request.restores = true;
   request.strict = true;  // A restored value has so low a timestamp that a fallback may refuse it.
   if (!request.put()->write_id.empty() && !request.put()->keep_expiry) return absl::OkStatus();
   return absl::InvalidArgumentError(
@@ -58,14 +57,19 @@ absl::Status ValidateDelete(WriteRequest& request) {
   return SetContext(request, del.context);
 }
 
+WriteKind KindOfWrite(const WriteRequest& request) {
+  using enum WriteKind;
+  if (!request.is_delete() && request.put()->context == kRestoreContext) return kRestore;
+  if (!request.context || request.keyspace->conflict == ConflictRule::kLastWriteWins) return kPlain;
+  return request.is_delete() ? kDeleteWithContext : kPutWithContext;
+}
+
 }  // namespace
 
 absl::Status WriteRequest::Validate(const Turn& turn, const NodeLimits& limits) {
   absl::Status status = is_delete() ? ValidateDelete(*this) : ValidatePut(*this, limits, turn.time_ms);
   if (!status.ok()) return status;
-  const bool replaces_all = !context || keyspace->conflict == ConflictRule::kLastWriteWins;
-  is_ordered = turn.layouts.orders_writes && !restores && (replaces_all || !is_delete());
-  is_plain = is_ordered && replaces_all;
+  kind = KindOfWrite(*this);
   token = keyspace->partition.TokenOf(key());
   row_key = MakeRowKey(keyspace->id, token.value, key());
   return status;

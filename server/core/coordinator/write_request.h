@@ -11,6 +11,14 @@
 
 namespace gyre {
 
+// write_op.h says how each kind is treated.
+enum class WriteKind : uint8_t {
+  kPlain,  // A put or delete without a context, or any in a last-write-wins keyspace.
+  kPutWithContext,
+  kDeleteWithContext,
+  kRestore,  // A put of a value from a backup (replica/restored.h).
+};
+
 struct WriteRequest {
   // `asked` is a PutCall or a DeleteCall, and `in` belongs to `layout`.
   template <typename WriteCall>
@@ -29,13 +37,17 @@ struct WriteRequest {
   PutCall* put() { return std::get_if<PutCall>(&call); }
   const PutCall* put() const { return std::get_if<PutCall>(&call); }
   bool is_delete() const { return put() == nullptr; }
+  bool is_plain() const { return kind == WriteKind::kPlain; }
+  bool is_restore() const { return kind == WriteKind::kRestore; }
   bool is_strict() const { return strict || keyspace->strict; }
   // A delete with a context removes only what that covers, so its retry needs no care.
-  bool is_retry() const { return is_delete() ? is_plain && std::get<DeleteCall>(call).retry : put()->retry; }
+  bool is_retry() const {
+    return is_delete() ? is_plain() && std::get<DeleteCall>(call).retry : put()->retry;
+  }
   // For a put that was sent before, although it does not say so.
   void MarkAsRetry() {
     put()->retry = true;
-    if (is_plain) put()->begun_ms = 1;  // It stays plain if it is validated again.
+    if (is_plain()) put()->begun_ms = 1;  // It stays plain if it is validated again.
   }
   const WriteId& write_id() const {
     return std::visit([](const auto& each) -> const WriteId& { return each.write_id; }, call);
@@ -62,14 +74,12 @@ struct WriteRequest {
   bool strict;
   std::variant<PutCall, DeleteCall> call;
 
+  WriteKind kind = WriteKind::kPlain;
   Token token;
   std::string row_key;
-  // The versions that this write supersedes. Without a context, it supersedes all that its coordinator knows.
+  // The versions that this write supersedes. A plain write supersedes every lower dot instead.
   std::optional<CausalContext> context;
   uint64_t expires_ms = 0;  // When a put's value expires, since 1970; 0 means never.
-  bool restores = false;    // The value comes from a backup (replica/restored.h).
-  bool is_ordered = false;  // Layouts::orders_writes applies to it, so replicas remember its attempts.
-  bool is_plain = false;    // It is ordered, and supersedes every lower dot.
 };
 
 }  // namespace gyre

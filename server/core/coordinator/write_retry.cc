@@ -12,22 +12,20 @@ absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gathe
                                         uint64_t now_ms, Record& record) {
   assert(request.is_retry());
   const WriteId& id = request.write_id();
-  const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
   // An empty record has been garbage-collected, and leaves nothing to replicate.
   if (recall.is_complete() && !record.empty()) return RetryAction::kKeepRecord;
 
   // Readers may have seen the put of an earlier process long ago, so it must not take effect twice.
   const bool is_resumed = !request.is_delete() && request.put()->begun_ms == 0;
   bool replaced = recall.is_complete() || (is_resumed && (recall.has_arrived || recall.held));
-  if (request.is_plain) {
+  if (request.is_plain()) {
     if (FindWrite(record, id) != nullptr) return RetryAction::kApply;
   } else {
     // One replica may still have the value, and another the write that replaced it.
     const bool dropped_by_merge = recall.held && !MayHaveLostToFloor(record.seen, *recall.held);
-    if (dropped_by_merge && has_siblings) NoteSuperseded(record, {*recall.held, id});
+    if (dropped_by_merge) NoteSuperseded(record, {*recall.held, id});
     if (IsSuperseded(record, id)) return RetryAction::kApply;
     replaced = replaced || recall.replaced || dropped_by_merge;
-    if (replaced && !has_siblings && !record.empty()) return RetryAction::kKeepRecord;
   }
 
   const uint64_t stamp_ms = std::visit([](const auto& call) { return call.stamp_ms; }, request.call);
@@ -37,16 +35,6 @@ absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gathe
       "outcome unknown: the first attempt of this write was " + std::to_string(age_ms / 1000) +
       " s ago by its stamp, and the replicas no longer know what became of it. This attempt "
       "changed nothing. Read the key, and if need be write it again under a new write id");
-}
-
-CausalContext ContextOfRetry(const PutCall& put, const Record& record, uint64_t now_ms, uint64_t drift_ms) {
-  CausalContext context;
-  if (put.begun_ms <= drift_ms || put.begun_ms > now_ms + drift_ms) return context;
-  // A version's timestamp is never below the clock of its coordinator.
-  const uint64_t before = CounterOfMillis(put.begun_ms - drift_ms) - 1;
-  for (const VersionVector::Entry& each : record.seen.entries())
-    context.seen.Add({each.actor, std::min(each.counter, before)});
-  return context;
 }
 
 std::optional<uint64_t> FloorOfRetry(const WriteRequest& request, const Record& record, uint64_t now_ms,

@@ -34,10 +34,6 @@ enum class RetryAction : uint8_t {
 absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gather::Recall& recall,
                                         uint64_t now_ms, Record& record);
 
-// The context for a retry that has none, and is not ordered. It covers the versions that were certainly
-// written before the put's first attempt began, given that clocks differ by at most `drift_ms`.
-CausalContext ContextOfRetry(const PutCall& put, const Record& record, uint64_t now_ms, uint64_t drift_ms);
-
 // The highest counter that an earlier attempt can have, by the call's timestamp_floor_ms, or 0. Returns
 // nullopt if that is `drift_ms` ahead of both the time and the record, and so would move the key into the
 // future.

@@ -22,7 +22,7 @@ void HeartbeatJob::Tick(const Turn& turn) {
   parts_.exchange.Confirmed(stable_cut_.Lowest(turn, &peer::CutReport::confirmed));
   sender_.FinishRound(turn, stable_cut_.report(),
                       self_check_.Run(turn.now.steady, parts_.replica, parts_.clock.RoundTripInRegion(turn)));
-  SetCondition(turn, turn.self, sender_.condition());
+  turn.conditions.Set(turn.self, sender_.condition());
   const MemberReports::Entry own = {.cuts = stable_cut_.report(), .wall_ms = sender_.broadcast_ms()};
   blockers_ = FindBlockers(turn, tracker_.reports(), own, drift_ms());
   cut_is_suspended_ = IsCutSuspended(turn, tracker_.reports(), own);
@@ -45,17 +45,12 @@ CutFacts HeartbeatJob::GatherFacts(const Turn& turn) const {
           .clock_step_ms = parts_.clock.filter().step_ms()};
 }
 
-// When a disk fills up or recovers, its node's keys get another coordinator.
-void HeartbeatJob::SetCondition(const Turn& turn, NodeId node, const peer::Condition& condition) const {
-  if (turn.conditions.Set(node, condition)) parts_.restarts.Unsettle(turn, node);
-}
-
 void HeartbeatJob::OnHeartbeat(const Turn& turn, NodeId from, uint64_t fence, OpId op,
                                const peer::Heartbeat& heartbeat) {
   using Arrival = MemberReports::Arrival;
   const Arrival arrival = tracker_.OnHeartbeat(from, {op, fence, heartbeat.cuts, heartbeat.clock.wall_ms});
   if (arrival == Arrival::kOvertaken) return;
-  if (turn.Up(from)) SetCondition(turn, from, heartbeat.condition);
+  if (turn.Up(from)) turn.conditions.Set(from, heartbeat.condition);
   const bool is_large = IsLarge(turn.view()->layout);
   // A joining node forgets the earlier reports, and neither writes nor votes until it has a new one.
   const bool has_joined = arrival == Arrival::kAcceptedWithNewFence && is_large && turn.layouts.Joins(from);

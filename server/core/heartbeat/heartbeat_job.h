@@ -26,7 +26,7 @@ class HeartbeatJob final : public BackgroundJob {
     ClusterClock& clock;
     Exchange& exchange;
     const Coordinator& coordinator;
-    Restarts& restarts;
+    const Restarts& restarts;
     const Handoff& handoff;
     const RangeCleanup& cleanup;
   };
@@ -61,7 +61,6 @@ class HeartbeatJob final : public BackgroundJob {
 
  private:
   CutFacts GatherFacts(const Turn& turn) const;
-  void SetCondition(const Turn& turn, NodeId node, const peer::Condition& condition) const;
   uint64_t drift_ms() const { return parts_.clock.agreed().drift_ms; }
 
   const Parts parts_;

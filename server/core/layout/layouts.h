@@ -82,9 +82,6 @@ struct Layouts {
   std::shared_ptr<const SharedMachines> machines = {};
   // Sorted; the nodes that stay by a take-over which this node has promised. Empty if none is under way.
   std::vector<NodeId> kept = {};
-  // False while a member lacks feature::kOrderedWrites. Plain writes then replace only what their coordinator
-  // has seen, and reads do not wait for their repairs.
-  bool orders_writes = true;
 
   const std::shared_ptr<const View>& reads() const { return reads_other ? other : view; }
   bool moving() const { return other != nullptr; }

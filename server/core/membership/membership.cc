@@ -34,7 +34,6 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
   status->Update(take_over_.Load(persisted));
   status->Update(local_.Load(persisted));
   status->Update(lost_side_.Load(persisted));
-  CheckReleases();
   CollectMemberFacts();
   handed_out_ = layouts().stamp;
 }
@@ -81,7 +80,6 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
     gossip_.GreetSeeds(now, out);
     upkeep_.Round(now, out);
     layout_check_.Round();
-    CheckReleases();
     machines_.Round(out);
     take_over_.Round(now, out);
     store_.WarnOfIgnoredSettings(out);
@@ -176,11 +174,6 @@ void Membership::Settle(Now now, MembershipOutbox& out) {
   if (std::exchange(handed_out_, layouts().stamp) != layouts().stamp) out.new_layouts = layouts();
 }
 
-// A layout may name a new member before gossip has brought its version. That changes nothing.
-void Membership::CheckReleases() {
-  if (view()) orders_writes_ = known_.MembersHave(feature::kOrderedWrites).value_or(orders_writes_);
-}
-
 void Membership::CollectMemberFacts() {
   if (!view()) return;
   known_.moves.SetMemberFacts({.confirmed = local_.confirmed(),
@@ -188,8 +181,7 @@ void Membership::CollectMemberFacts() {
                                .turned_back = former_.turned_back(),
                                .kept = take_over_.kept(),
                                .witnesses = layout_check_.verdict(),
-                               .machines = machines_.Update(),
-                               .orders_writes = orders_writes_});
+                               .machines = machines_.Update()});
 }
 
 // This node is the first to know that the layout is chosen, so it tells the others.
@@ -208,7 +200,6 @@ bool Membership::Install(Now now, control::Peer from, const control::LayoutPush&
   succession_.Activate(*std::move(checked), push.steps, out);
   bootstrap_.OnLayoutActivated();
   layout_check_.LayoutChanged();
-  CheckReleases();
   former_.OnLayoutsChanged(now);
   votes_.LayoutChanged(taken_over, out);
   // A crash must not leave members without addresses: a removed node is awaited only if it is in the book.

@@ -116,7 +116,6 @@ class Membership {
   bool Install(Now now, control::Peer from, const control::LayoutPush& push, MembershipOutbox& out);
   void Advance(Now now, MembershipOutbox& out);
   void Retired(Now now, MembershipOutbox& out);
-  void CheckReleases();
   void CollectMemberFacts();
   bool StopsAsOlderCopy(MembershipOutbox& out);
 
@@ -144,9 +143,8 @@ class Membership {
   MessageFilter filter_{known_, post_, bootstrap_, take_over_, votes_, lost_side_};
   StopClaim stop_claim_;
 
-  uint64_t handed_out_ = 0;     // the stamp of the layouts that were last handed out
-  bool orders_writes_ = false;  // for Layouts
-  Micros moves_at_;             // when to look at the lane's steps
+  uint64_t handed_out_ = 0;  // the stamp of the layouts that were last handed out
+  Micros moves_at_;          // when to look at the lane's steps
 };
 
 }  // namespace gyre

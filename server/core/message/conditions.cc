@@ -18,11 +18,10 @@ int CountIfImpaired(const peer::Condition& condition) {
 
 }  // namespace
 
-bool Conditions::Set(NodeId node, const peer::Condition& condition) {
+void Conditions::Set(NodeId node, const peer::Condition& condition) {
   const peer::Condition before = std::exchange(by_node_[node], condition);
   impaired_ += CountIfImpaired(condition) - CountIfImpaired(before);
   assert(impaired_ >= 0);
-  return before.disk != condition.disk;
 }
 
 void Conditions::Forget(NodeId node) {

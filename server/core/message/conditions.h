@@ -22,8 +22,8 @@ class Conditions {
   // A node with a shorter round trip is never slow.
   static constexpr Micros kSlowFrom = Millis(50);
 
-  // `node` may be this node. Returns whether the state of its disk has changed.
-  bool Set(NodeId node, const peer::Condition& condition);
+  // `node` may be this node.
+  void Set(NodeId node, const peer::Condition& condition);
   void Forget(NodeId node);
 
   // While this is false, each disk is working and no node is slow.

@@ -194,7 +194,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     }
   }
   SetDistantNodesApart(topology);
-  topology.set_orders_writes(view != nullptr && layouts.orders_writes);
+  topology.set_orders_writes(true);
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.lane_stats.TimeOfDayMs(backend_.clock.Read()));
   *reply = Serialize(wire);

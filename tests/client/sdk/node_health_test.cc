@@ -198,8 +198,6 @@ TEST_F(Choice, ALinearizableCallGoesToThePreferredReplicaOnlyWhereThatCoordinate
     return routes.ForCall(GetRequest{.keyspace = "locks", .key = "cart"}, {}, {}, now, in_flight,
                           [](PeerId) { return Load(); });
   };
-  EXPECT_EQ(first_choice(), kA) << "beside the previous release";
-  routes.NoteRelease(/*members_are_current=*/true);
   EXPECT_EQ(first_choice(256), kC);
   EXPECT_EQ(first_choice(257), kA);
   routes.NoteForwarded(PutRequest{.keyspace = "locks", .key = "cart"}, now);

@@ -45,12 +45,6 @@ struct NodeTest : testing::Test {
     Commit();
     out = {};
   }
-  // As during an upgrade.
-  void StopOrderingWrites() {
-    Layouts layouts = node->layouts();
-    layouts.orders_writes = false;
-    Step(NewLayouts{std::move(layouts)});
-  }
   // Messages take no time here, so a peer's report of its clock echoes the present (peer_clocks.h).
   void Step(Input input) {
     if (auto* const from = std::get_if<FromPeer>(&input)) {

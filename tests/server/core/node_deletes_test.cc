@@ -40,8 +40,8 @@ TEST_F(NodeDeletes, AReplicaOmitsTheValuesOnlyIfAsked) {
   EXPECT_EQ(*DecodeRecord(*std::get<peer::FetchReply>(replies[0].message.body).record), expected);
 }
 
-TEST_F(NodeDeletes, ASiblingThatArrivesDuringTheReadSurvivesWithItsValue) {
-  StopOrderingWrites();
+TEST_F(NodeDeletes, ADeleteThatReadsNoValuesStoresNone) {
+  Answer(kB, 6, peer::Heartbeat{.notices = {.owes_hints = true}});  // So the delete reads first.
   Call(DeleteCall{.key = "k"});
   const Outbox::Send fetch = Sent().at(0);
   EXPECT_TRUE(std::get<peer::FetchRow>(fetch.message.body).without_values);
@@ -52,9 +52,9 @@ TEST_F(NodeDeletes, ASiblingThatArrivesDuringTheReadSurvivesWithItsValue) {
   ASSERT_EQ(stores.size(), 2u);
   Commit();
   const Record stored = OnDisk("k");
-  ASSERT_EQ(stored.versions.size(), 1u);
-  EXPECT_EQ(stored.versions[0].value, "tea");
+  EXPECT_TRUE(stored.tombstone());
   EXPECT_EQ(stored.seen.CounterOf({kB.value, 1}), 5u);
+  EXPECT_EQ(stored.seen.CounterOf({kC.value, 1}), 6u);
   for (const Outbox::Send& store : stores)
     EXPECT_EQ(*DecodeRecord(*std::get<peer::StoreRow>(store.message.body).record), stored);
 }

@@ -99,12 +99,25 @@ TEST_F(NodeTest, TooFewReachableReplicasAreRefusedBeforeAnythingIsDone) {
   EXPECT_TRUE(out.commits.empty());
 }
 
+PutCall PutWithContext() {
+  PutCall put = kPut;
+  put.context = EncodeContext({}, kDefault, put.key);
+  return put;
+}
+
+// With a majority as its quorum, the retry would read first.
+PutCall RetryWithoutMajority() {
+  PutCall put = PutWithContext();
+  put.retry = true;
+  put.w = ReplicaCount{ReplicaCount::How::kOne};
+  return put;
+}
+
 TEST_F(NodeTest, ARetryIsAnsweredWithWhatTheFirstAttemptDid) {
-  StopOrderingWrites();  // Otherwise the retry would read first.
-  const std::string context = Put(kPut);
+  const std::string context = Put(PutWithContext());
   const Record before = OnDisk("k");
   for (const bool marked : {false, true}) {
-    PutCall again = kPut;
+    PutCall again = RetryWithoutMajority();
     again.retry = marked;
     Call(again);
     const std::vector<Outbox::Send> stores = Sent();
@@ -122,11 +135,8 @@ TEST_F(NodeTest, ARetryIsAnsweredWithWhatTheFirstAttemptDid) {
 // The first attempt of a put reached A, the second B; the third was answered by A. What the writer wrote then
 // replaces both.
 TEST_F(NodeTest, AnAttemptThatItsWriterWasNotToldOfDoesNotComeBack) {
-  StopOrderingWrites();  // Otherwise the retry would read first.
-  Put(kPut);
-  PutCall again = kPut;
-  again.retry = true;
-  Call(again);
+  Put(PutWithContext());
+  Call(RetryWithoutMajority());
   const OpId op = Sent().at(0).message.op;
   Commit();
   Answer(kB, op, peer::StoreReply{});

@@ -29,8 +29,10 @@ class LaneTest : public testing::Test,
   };
 
   void SetUp() override {
-    // The peers report no clocks, so an ordered put with W = 1 would read first.
-    Turn(NewLayouts{{.view = ThreeNodes(), .orders_writes = false}}, PeerUp{kB}, PeerUp{kC});
+    Turn(NewLayouts{{.view = ThreeNodes()}}, PeerUp{kB}, PeerUp{kC});
+    // Until the peers have confirmed its clock, a put with W = 1 would read first.
+    const peer::Heartbeat heartbeat = {.clock = {.wall_ms = kWallMs, .steady = now_, .echo = now_}};
+    Turn(FromPeer{kB, {1}, {1, heartbeat}}, FromPeer{kC, {1}, {1, heartbeat}});
     EndCommit();  // the lease of its clock
     Forget();
   }

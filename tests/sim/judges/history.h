@@ -122,7 +122,6 @@ class History {
     // With regions, in place of `r` and `n`: the copies of a write in the group that this read has asked, or
     // 0 if the two quorums need not meet.
     std::function<int(const Event&)> copies_in_group = {};
-    Micros ordered_since = {};  // No node has stopped ordering writes since then.
     // Of `values`, those whose put got a second timestamp, and so may have taken effect twice.
     std::vector<std::string> stamped_again = {};
   };

@@ -18,8 +18,7 @@ void History::Ordered(EventId id, const Read& round) {
   Event& event = events_[id];
   for (const EventId each : by_key_.at(event.key)) {
     const Event& earlier = events_[each];
-    if (earlier.bounded && earlier.start > round.ordered_since && MustSee(earlier, round))
-      Set(event.follows, earlier.number);
+    if (earlier.bounded && MustSee(earlier, round)) Set(event.follows, earlier.number);
   }
 }
 
@@ -27,10 +26,7 @@ std::string History::CheckOrder(const Read& read, const std::vector<const Event*
   const auto is_plain = [&](const Event* event) {
     return read.rule == ConflictRule::kLastWriteWins || (event->blind && event->bounded);
   };
-  const auto was_ordered = [&](const Event* event) {
-    return is_plain(event) && event->start > read.ordered_since;
-  };
-  if (std::ranges::count_if(shown, was_ordered) > 1) return "two values of plain puts";
+  if (std::ranges::count_if(shown, is_plain) > 1) return "two values of plain puts";
   for (const Event* value : shown) {
     if (std::ranges::count(read.may_return, value->value) > 0) continue;
     for (const EventId id : by_key_.at(read.key)) {
@@ -47,7 +43,7 @@ std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, u
   constexpr size_t kGetsKept = 8;
   std::deque<Get>& gets = last_gets_[read.key];
   for (const Get& earlier : gets) {
-    if (earlier.as_write.start <= read.ordered_since || !MustSee(earlier.as_write, read)) continue;
+    if (!MustSee(earlier.as_write, read)) continue;
     for (const VersionVector::Entry& entry : earlier.seen.entries()) {
       const Dot dot = {entry.actor, entry.counter};
       if (dot.counter <= cut || seen.Covers(dot)) continue;

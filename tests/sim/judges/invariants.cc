@@ -117,7 +117,6 @@ void Invariants::TurnEnded(const SimNode& node) {
   highest = clock.last_counter();
   if (clock.second_actor() != clock.actor()) highest_[clock.second_actor()] = clock.newest();
   highest_cut_ = std::max(highest_cut_, node.lane().node().replica().cuts().cut);
-  if (!node.lane().node().layouts().orders_writes) last_unordered_at_ = world_.now();
   if (node.lane().node().replica().refilling()) last_refill_at_ = world_.now();
   seen_.clear();
   CheckWatermarks(node);

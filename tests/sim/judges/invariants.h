@@ -42,8 +42,7 @@ class Invariants {
   const std::vector<Dot>& DotsOf(const std::string& value) { return dots_of_[value]; }
 
   uint64_t highest_cut() const { return highest_cut_; }
-  // When a node last took a turn in which it did not order writes, or was refilling.
-  Micros last_unordered_at() const { return last_unordered_at_; }
+  // When a node last took a turn in which it was refilling.
   Micros last_refill_at() const { return last_refill_at_; }
 
   // Every write that a register was proposed with, by key and version.
@@ -77,7 +76,6 @@ class Invariants {
   std::set<Actor> reused_;                                      // by nodes that were set back
   std::set<std::string> spoiled_;                               // row keys
   uint64_t highest_cut_ = 0;                                    // that any node has held
-  Micros last_unordered_at_;
   Micros last_refill_at_;
   bool registers_forgot_ = false;
 };

@@ -81,8 +81,7 @@ bool Routes::AsksSeveral(const Request& request) const {
 }
 
 bool Routes::NeedsFirstReplica(const Request& request, size_t in_flight, TimePoint now) const {
-  return !members_are_current_ || in_flight > kAtOneNodeMax ||
-         !map_.coordinated_anywhere.contains(KeyspaceNameOf(request)) ||
+  return in_flight > kAtOneNodeMax || !map_.coordinated_anywhere.contains(KeyspaceNameOf(request)) ||
          forwarded_.Contains(KeyOf(request), now);
 }
 

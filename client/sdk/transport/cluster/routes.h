@@ -22,8 +22,6 @@ class Routes {
   bool Follow(const v1::Topology& topology, const std::string& region);
   // The node has sent a topology. If it may get no calls, the other endpoints go first from now on.
   void NoteAnswer(PeerId peer, bool is_admitted);
-  // Whether all members run this release. That can change without a new layout.
-  void NoteRelease(bool members_are_current) { members_are_current_ = members_are_current; }
   // A node has passed this linearizable call on to the key's first replica.
   void NoteForwarded(const Request& request, TimePoint now);
 
@@ -69,7 +67,6 @@ class Routes {
   std::optional<Routing> serving_;
   std::optional<PeerId> last_reached_;
   size_t next_absent_ = 0;
-  bool members_are_current_ = false;
   ForwardedKeys forwarded_;
 };
 

@@ -50,7 +50,7 @@ size_t Favour(PeerId id, const Load& load, size_t in_flight, TimePoint now);
 // the node with the highest `favour`, and so to as few nodes as hold the keys, where they share messages and
 // disk batches. Each machine has its own order, so that together they use all nodes alike. Only a node that
 // hangs with more than half of all calls is wanted less. Another replica may not have the last write yet,
-// which matters to a get from one replica, and to a put while some member does not order plain writes.
+// which matters to a get from one replica.
 size_t FavourAtHome(uint64_t favour, const Load& load, size_t in_flight);
 
 // As FavourAtHome, for a get that several replicas answer. It avoids a node at which writes are stuck. While

@@ -27,8 +27,9 @@ enum class RetrySafety : uint8_t {
   kAboveLimit,  // Its retry gets a timestamp above the limit of this attempt, and need not wait.
   kAfterLimit,  // The same, but no majority orders later writes above that. So the retry waits for the limit.
   kUnprotected,  // A put without the cluster's time. It is repeated only if its connection breaks.
-  kUnsafe,       // A delete without the cluster's time, or during an upgrade. Its retry could remove a later
-                 // value.
+  // A delete without the cluster's time, or without Topology.orders_writes. Its retry could remove a later
+  // value.
+  kUnsafe,
 };
 
 // Whether a call may leave a node whose connection still works.

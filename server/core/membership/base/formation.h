@@ -46,8 +46,8 @@ class Formation {
   // The first layout, when all have promised the same. A function of what each promised of itself, and of
   // nothing else: zone and weight of a node are those in its own promise, whatever it says later.
   //
-  // The keyspace `default` is strict only if every promise says so. A founder that runs the previous release
-  // makes it sloppy, and all founders must compute the same layout.
+  // The keyspace `default` is strict only if every promise says so, because all founders must compute the
+  // same layout. A promise that 0.7 has stored does not say so.
   std::optional<Layout> Formed() const;
 
   // One sentence: what keeps the cluster from forming, and what to do about it.

@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "ring/features.h"
 #include "server/core/membership/base/address_book.h"
 #include "server/core/membership/base/failure_detector.h"
 #include "server/core/membership/base/moves.h"
@@ -35,9 +34,6 @@ struct Knowledge {
   bool IsVoter() const;
   // By this node's rounds of gossip, which come no faster than the clock.
   bool HasRunFor(Micros time) const;
-  // Whether all members of the active layouts have the feature, apart from those that are declared dead.
-  // Returns nullopt if that depends on a member whose version is not known. REQUIRES: view().
-  std::optional<bool> MembersHave(const Feature& feature) const;
 
   AddressBook book;
   FailureDetector detector;

@@ -125,8 +125,7 @@ void Moves::Retire() {
 
 void Moves::SetMemberFacts(const MemberFacts& facts) {
   const auto fields = [](auto& of) {
-    return std::tie(of.confirmed, of.leaving, of.turned_back, of.kept, of.witnesses, of.machines,
-                    of.orders_writes);
+    return std::tie(of.confirmed, of.leaving, of.turned_back, of.kept, of.witnesses, of.machines);
   };
   if (fields(layouts_) == fields(facts)) return;
   fields(layouts_) = fields(facts);

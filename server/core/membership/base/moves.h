@@ -65,7 +65,6 @@ class Moves {
     std::vector<NodeId> kept;
     Witnesses witnesses;
     std::shared_ptr<const SharedMachines> machines;
-    bool orders_writes;
   };
   void SetMemberFacts(const MemberFacts& facts);
 

@@ -147,24 +147,6 @@ TEST(LastVersion, OfAMemberThatIsDownOutlivesRestartsOfAllOthers) {
   EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, FirstVersionAt(kOwnLevel));
 }
 
-TEST(LastVersion, DecidesWhetherWritesAreOrdered) {
-  Losing c(0);
-  EXPECT_TRUE(c[0].layouts().orders_writes);
-  c.Runs(2, FirstVersionAt(feature::kOrderedWrites.since - 1));
-  c.Run(Seconds(1));
-  EXPECT_FALSE(c[0].layouts().orders_writes);
-  c.Die({2});
-  c.Restart(0);
-  c.Run(Seconds(2));
-  EXPECT_FALSE(c[0].layouts().orders_writes) << "a member that is down still counts";
-  c.Restart(2);
-  c.Run(Seconds(2));
-  EXPECT_TRUE(c[0].layouts().orders_writes);
-  c.Die({1, 2});
-  c.Restart(0);
-  EXPECT_TRUE(c[0].layouts().orders_writes) << "from its first moment";
-}
-
 TEST(LastVersion, IsNotErasedByNewsWithoutOne) {
   AddressBook book({.id = IdOf(0), .peer_address = "a"});
   book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 1, .facts = {.version = "0.4.0"}}, false);

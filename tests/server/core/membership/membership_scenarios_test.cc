@@ -175,8 +175,8 @@ TEST(Forming, APromiseOutlivesTheProcess) {
   EXPECT_EQ(LogLinesWith(cluster.node(0), "waits for the promises of 0000000000000002"), 1);
 }
 
-TEST(Forming, TheDefaultKeyspaceIsSloppyOnlyIfAFounderHasPromisedUnderThePreviousRelease) {
-  for (const bool previous_release : {false, true}) {
+TEST(Forming, TheDefaultKeyspaceIsSloppyOnlyIfAFounderHasAStoredPromiseWithoutStrictness) {
+  for (const bool old_promise : {false, true}) {
     MembershipCluster cluster(1);
     for (int i = 0; i < 3; ++i) cluster.Add(3, {"a0"});
     cluster.passes = [](int, int, const control::Message& message) {
@@ -186,12 +186,12 @@ TEST(Forming, TheDefaultKeyspaceIsSloppyOnlyIfAFounderHasPromisedUnderThePreviou
     cluster.Run(Seconds(5));
     for (int i = 0; i < 3; ++i) cluster.Crash(i);
     ASSERT_TRUE(cluster.node(1).disk.contains("cluster/promise"));
-    if (previous_release) cluster.node(1).disk.erase("cluster/strict-default");
+    if (old_promise) cluster.node(1).disk.erase("cluster/strict-default");
     cluster.passes = nullptr;
     cluster.StartAll();
     cluster.Run(Seconds(5));
     ASSERT_TRUE(cluster.Agreed());
-    EXPECT_EQ(cluster[0].view()->Keyspace("default")->strict, !previous_release);
+    EXPECT_EQ(cluster[0].view()->Keyspace("default")->strict, !old_promise);
   }
 }
 

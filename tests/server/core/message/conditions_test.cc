@@ -26,8 +26,7 @@ TEST_F(ConditionsTest, ANodeIsSlowOnlyBesideAMuchFasterReplica) {
 }
 
 TEST_F(ConditionsTest, AFullDiskStillStoresDeletes) {
-  EXPECT_TRUE(conditions.Set(kB, {Conditions::Disk::kRefusesPuts}));
-  EXPECT_FALSE(conditions.Set(kB, {Conditions::Disk::kRefusesPuts, Millis(1)}));
+  conditions.Set(kB, {Conditions::Disk::kRefusesPuts});
   EXPECT_FALSE(conditions.CanStore(kB, /*is_delete=*/false));
   EXPECT_TRUE(conditions.CanStore(kB, /*is_delete=*/true));
   EXPECT_TRUE(conditions.AnyRefusesPuts());
