@@ -264,7 +264,6 @@ const std::vector<std::string_view> kWithPlainMutex = {"client/sdk/base/callback
                                                        "client/sdk/lock/holding.h",
                                                        "client/sdk/calls/many.cc",
                                                        "client/sdk/calls/session_contexts.h",
-                                                       "client/sdk/calls/settle.cc",
                                                        "client/sdk/calls/tracker.h",
                                                        "client/cli/bench/bench_command.cc",
                                                        "client/cli/bench/register_load.h",

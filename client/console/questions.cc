@@ -43,7 +43,6 @@ grpc::Status Questions::Status(const std::string& address, bool brief, std::chro
   grpc::ClientContext context;
   v1::ClusterStatusRequest request;
   request.set_brief(brief);
-  request.set_knows_regions(true);
   return StubOf(address)->ClusterStatus(Within(patience, context), request, &reply);
 }
 

@@ -10,21 +10,6 @@ std::string Meaning(v1::SessionRequest request) {
   request.clear_id();
   request.clear_level();
   request.clear_timeout_ms();
-  if (const v1::PutRequest put = request.put_if(); request.has_put_if()) *request.mutable_put() = put;
-  if (const v1::PutRequest put = request.put_keeping(); request.has_put_keeping())
-    *request.mutable_put() = put;
-  if (const v1::DeleteRequest del = request.delete_if(); request.has_delete_if())
-    *request.mutable_delete_() = del;
-  if (const v1::DeleteRequest del = request.delete_in_time(); request.has_delete_in_time())
-    *request.mutable_delete_() = del;
-  if (const v1::AddRequest add = request.add_within(); request.has_add_within()) *request.mutable_add() = add;
-  if (const v1::ScanRequest scan = request.scan_exactly(); request.has_scan_exactly())
-    *request.mutable_scan() = scan;
-  if (const v1::RangeRequest range = request.range_exactly(); request.has_range_exactly())
-    *request.mutable_range() = range;
-  // Pages are settled without it.
-  if (request.has_scan()) request.mutable_scan()->clear_mark_unsettled();
-  if (request.has_range()) request.mutable_range()->clear_mark_unsettled();
   if (request.scan().last_token() == UINT64_MAX) request.mutable_scan()->clear_last_token();
   if (request.put().if_absent()) {
     request.mutable_put()->clear_if_absent();

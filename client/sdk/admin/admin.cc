@@ -103,7 +103,6 @@ AdminClient::~AdminClient() = default;
 absl::StatusOr<WireStatus> WireStatus::Fetch(AdminClient& admin) {
   const auto stubs = admin.Reach();
   v1::ClusterStatusRequest request;
-  request.set_knows_regions(true);
   auto reply = CallReached(stubs, &v1::Admin::Stub::ClusterStatus, request);
   if (!reply.ok()) return reply.status();
   return WireStatus{*std::move(reply), (*stubs)->endpoint, (*stubs)->reached.topology().now_ms()};

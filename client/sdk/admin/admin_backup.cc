@@ -31,7 +31,6 @@ class Stream final : public NodeBackup {
   void Begin(bool hold) override {
     v1::BackupRequest request;
     request.mutable_begin()->set_chunk_rows(chunk_rows_);
-    request.mutable_begin()->set_takes_mismatches(true);
     request.mutable_begin()->set_hold(hold);
     stream_->Write(request);
   }

@@ -1,5 +1,4 @@
 // The operators' calls about plans and the movement of data.
-#include <algorithm>
 #include <utility>
 
 #include "client/sdk/admin/admin_stubs.h"
@@ -50,13 +49,7 @@ void ToWire(const ClusterChanges& from, v1::MemberChanges& to) {
 auto CallWithChanges(const auto& stubs, auto method, auto request, const ClusterChanges& changes)
     -> decltype((*stubs)->Call(method, request)) {
   if (!stubs.ok()) return stubs.status();
-  const v1::Topology& topology = (*stubs)->reached.topology();
-  const bool names_regions = !changes.placements.empty() || !changes.name_region.empty();
   ToWire(changes, *request.mutable_changes());
-  // The node logs the request, and a cluster without regions shall not speak of them.
-  const auto has_region = [](const v1::Node& node) { return !node.region().empty(); };
-  request.mutable_changes()->set_knows_regions(names_regions || !topology.regions().empty() ||
-                                               std::ranges::any_of(topology.nodes(), has_region));
   return (*stubs)->Call(method, request);
 }
 

@@ -14,7 +14,6 @@
 #include "client/sdk/calls/call_of.h"
 #include "client/sdk/calls/handle.h"
 #include "client/sdk/calls/internal_write.h"
-#include "client/sdk/calls/settle.h"
 #include "client/sdk/calls/update.h"
 #include "client/sdk/transport/cork.h"
 #include "client/sdk/transport/grpc_connection.h"
@@ -53,12 +52,6 @@ void StartCall(const std::shared_ptr<Connection>& connection, Request request, C
     return Answer(done, std::move(status));
   std::make_shared<CallOf<Result>>(connection, std::move(request), std::move(settings), std::move(done))
       ->Start();
-}
-
-void StartPage(const std::shared_ptr<Connection>& connection, ScanRequest request, Call::Settings settings,
-               Client::Callback<ScanPage> done) {
-  if (request.settled) done = AfterSettling(connection, request, settings, std::move(done));
-  StartCall<ScanPage>(connection, std::move(request), std::move(settings), std::move(done));
 }
 
 // The nodes compare only keys and write ids. An add of another amount must not get the first one's result.
@@ -368,7 +361,7 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
                       .after_key = options.after_key,
                       .first_token = options.first_token,
                       .last_token = options.last_token};
-  StartPage(
+  StartCall<ScanPage>(
       handle_->connection, std::move(request),
       {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
       std::move(done));
@@ -386,7 +379,7 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
                       .r = options.r,
                       .range = {{options.from, options.to, options.reverse}},
                       .settled = options.settled};
-  StartPage(
+  StartCall<ScanPage>(
       handle_->connection, std::move(request),
       {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
       std::move(done));

@@ -103,7 +103,6 @@ void FillPage(const ScanRequest& r, auto& scan) {
   scan.set_cursor(r.cursor);
   scan.set_limit(r.page_rows);
   scan.set_keys_only(r.keys_only);
-  scan.set_mark_unsettled(r.settled);
   scan.set_allow_unsettled(!r.settled);
   if (r.r) ToWire(*r.r, *scan.mutable_r());
 }

@@ -109,8 +109,6 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   head.set_node(ToString(backend_.self));
   head.set_cluster_id(view_->layout.cluster_id);
   head.set_layout_epoch(view_->layout.epoch);
-  head.set_takes_marks(true);
-  head.set_checks_sums(true);
   head.set_holds(begin.hold());
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) FromKeyspace(keyspace, *head.add_keyspaces());
   // What the cut proves about a row that is not there holds of all that this node has as a replica: not while

@@ -184,7 +184,6 @@ void FromPlan(const Plan& from, v1::PlanReply& to) {
   to.set_base_digest(from.base_digest);
   to.set_hash(from.hash);
   FromMemberChanges(from.changes, *to.mutable_changes());
-  to.mutable_changes()->set_knows_regions(!from.next.regions.empty());
   for (const std::string& sentence : from.region_losses) to.add_region_losses(sentence);
   for (const Plan::Move& move : from.moves) {
     v1::PlannedMove& out = *to.add_moves();

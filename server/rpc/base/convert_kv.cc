@@ -302,20 +302,6 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_range()));
     case v1::SessionRequest::kAdd:
       return ToCall(std::move(*request.mutable_add()));
-    case v1::SessionRequest::kAddWithin:
-      return ToCall(std::move(*request.mutable_add_within()));
-    case v1::SessionRequest::kPutIf:
-      return ToCall(std::move(*request.mutable_put_if()));
-    case v1::SessionRequest::kPutKeeping:
-      return ToCall(std::move(*request.mutable_put_keeping()));
-    case v1::SessionRequest::kDeleteIf:
-      return ToCall(std::move(*request.mutable_delete_if()));
-    case v1::SessionRequest::kDeleteInTime:
-      return ToCall(std::move(*request.mutable_delete_in_time()));
-    case v1::SessionRequest::kScanExactly:
-      return ToCall(std::move(*request.mutable_scan_exactly()));
-    case v1::SessionRequest::kRangeExactly:
-      return ToCall(std::move(*request.mutable_range_exactly()));
     case v1::SessionRequest::kChanges:
       return ToCall(std::move(*request.mutable_changes()));
     case v1::SessionRequest::CALL_NOT_SET:

@@ -104,7 +104,6 @@ TEST_F(PlanTest, ChangesOfRegionsGoThroughTheFileToApply) {
                                             file};
   ASSERT_EQ(Gyre(command), kDone) << err;
   EXPECT_EQ(node.planned.changes().add_size(), 2);
-  EXPECT_TRUE(node.planned.changes().knows_regions());
   *node.plan.mutable_changes() = node.planned.changes();
   node.plan.add_region_losses("Losing west would stop all.");
   ASSERT_EQ(Gyre(command), kDone) << err;

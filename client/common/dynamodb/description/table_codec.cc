@@ -11,24 +11,9 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr int kDepthMax = 16;  // Printing a deeper document could overflow the stack.
-constexpr uint64_t kTableFormat = 1;
-// A front of 0.3.0 refuses it. Otherwise it would write without records.
-constexpr uint64_t kTableWithStreamFormat = 2;
-// A gateway of 0.4 refuses it. Otherwise it would take the first two key attributes of an index for all.
-constexpr uint64_t kTableOf05Format = 3;
-constexpr uint64_t kStreamFormat = 1;
-// A gateway of 0.4 refuses it. Otherwise it would show one endless shard, and its notes would erase the
-// others.
-constexpr uint64_t kRollingStreamFormat = 2;
-
-// The oldest format that fits, so that older gateways serve every table that they can.
-uint64_t FormatOf(const TableDescription& table) {
-  if (std::ranges::any_of(table.indexes, &KeySchema::is_multi_attribute, &Index::keys))
-    return kTableOf05Format;
-  // A gateway of 0.4 would drop `shard_seconds` at its next change of the description.
-  if (table.stream && table.stream->rolls_over()) return kTableOf05Format;
-  return table.stream ? kTableWithStreamFormat : kTableFormat;
-}
+// The newest formats. An older description only lacks some fields.
+constexpr uint64_t kTableFormat = 3;
+constexpr uint64_t kStreamFormat = 2;
 
 Json::array_t KeysToJson(const KeySchema& keys) {
   Json::array_t attributes;
@@ -101,7 +86,7 @@ StreamShape ShapeOf(const Json& stored) {
           stored.contains("shard_seconds") ? NumberAt<uint32_t>(stored, "shard_seconds") : 0};
 }
 
-// A gateway of 0.4 drops `last_records` from a stream of format 1. The counters then take their place.
+// Without `last_records`, the counters take their place.
 Json NoteToJson(const Stream::Note& note) {
   Json stored = {{"at_ms", note.at_ms}, {"counters", note.counters}};
   if (note.opens != 0) stored["opens"] = note.opens;
@@ -212,7 +197,7 @@ std::string EncodeTable(const TableDescription& table) {
   }
   Json tags = Json::object();
   for (const auto& [key, value] : table.tags) tags[key] = value;
-  Json stored = {{"format", FormatOf(table)},
+  Json stored = {{"format", kTableFormat},
                  {"name", table.name},
                  {"id", table.id},
                  {"created_ms", table.created_ms},
@@ -245,14 +230,14 @@ std::string EncodeTable(const TableDescription& table) {
 }
 
 absl::StatusOr<TableDescription> ParseTable(std::string_view text) {
-  return Parse(text, kTableOf05Format, TableOf);
+  return Parse(text, kTableFormat, TableOf);
 }
 
 std::string EncodeStream(const Stream& stream) {
   Json::array_t notes;
   for (const Stream::Note& note : stream.notes) notes.push_back(NoteToJson(note));
   Json stored = ShapeToJson(stream);
-  stored.update(Json{{"format", stream.rolls_over() ? kRollingStreamFormat : kStreamFormat},
+  stored.update(Json{{"format", kStreamFormat},
                      {"table_name", stream.table_name},
                      {"table_id", stream.table_id},
                      {"keys", KeysToJson(stream.keys)},
@@ -264,8 +249,6 @@ std::string EncodeStream(const Stream& stream) {
   return stored.dump();
 }
 
-absl::StatusOr<Stream> ParseStream(std::string_view text) {
-  return Parse(text, kRollingStreamFormat, StreamOf);
-}
+absl::StatusOr<Stream> ParseStream(std::string_view text) { return Parse(text, kStreamFormat, StreamOf); }
 
 }  // namespace gyre::dynamodb

@@ -73,7 +73,7 @@ TEST_F(DynamoDbFormats, AStream) {
       R"("keys":[{"name":"k","type":"S"}],"secret":"s","notes":[{"at_ms":2000,"counters":[5,0]}],)"
       R"("closes_at_ms":0,"closed":false})";
   const Stream stream = DecodeStream(text);
-  EXPECT_EQ(EncodeStream(stream), text);
+  EXPECT_EQ(EncodeStream(stream), absl::StrReplaceAll(text, {{R"("format":1)", R"("format":2)"}}));
   EXPECT_EQ(stream.label(), "1970-01-01T00:00:01.000");
   EXPECT_EQ(StreamIdOf("abc", stream.label()), "12f35b3a1b874993");
   EXPECT_EQ(StreamShape{.shards = 64}.ShardOf("ada\xff" + item), 46);

@@ -79,7 +79,7 @@ TEST_F(DynamoDbIndexKeys, EntriesHaveTheBytesOfTheManual) {
   EXPECT_EQ(PartitionPrefix(one, {&longest}), longest.bytes + "\xff");
 }
 
-TEST_F(DynamoDbIndexKeys, OnlyATableWithSuchAnIndexHasTheNewFormat) {
+TEST_F(DynamoDbIndexKeys, OnlySuchAnIndexStoresTheSizeOfItsPartitionKey) {
   const std::string stored =
       R"({"format":3,"name":"abc","id":"d","created_ms":1000,"replicas":3,"state":2,)"
       R"("keys":[{"name":"k","type":"S"}],"indexes":[{"name":"wide","id":"i","global":true,"state":2,)"
@@ -92,8 +92,10 @@ TEST_F(DynamoDbIndexKeys, OnlyATableWithSuchAnIndexHasTheNewFormat) {
   EXPECT_EQ(EncodeTable(table), stored);
 
   keys = {{{"a", Type::kString}}, {{"b", Type::kNumber}}};
-  EXPECT_EQ(EncodeTable(table), absl::StrReplaceAll(stored, {{R"("format":3)", R"("format":1)"},
-                                                             {R"(,"partition_attributes":2)", ""}}));
+  const std::string simple = absl::StrReplaceAll(stored, {{R"(,"partition_attributes":2)", ""}});
+  EXPECT_EQ(EncodeTable(table), simple);
+  EXPECT_EQ(EncodeTable(DecodeTable(absl::StrReplaceAll(simple, {{R"("format":3)", R"("format":1)"}}))),
+            simple);
   keys.sort.push_back({"c"});
   table.stream.emplace();
   EXPECT_THAT(EncodeTable(table), HasSubstr(R"("format":3,)"));

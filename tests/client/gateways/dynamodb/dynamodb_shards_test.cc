@@ -93,7 +93,7 @@ TEST_F(DynamoDbShards, AStreamThatWasMadeWithoutTheFlagKeepsItsShardAndNumbers) 
   EXPECT_EQ(Shards().size(), 1U);
   EXPECT_EQ(Seek("TRIM_HORIZON"), "OK");
   EXPECT_EQ(PaintAndRead("red"), "10000000000000000001999");
-  EXPECT_THAT(EncodeStream(Stored()), HasSubstr(R"("format":1,)"));
+  EXPECT_FALSE(Stored().rolls_over());
 }
 
 TEST_F(DynamoDbShards, RangesAscendWithoutOverlapAndHoldTheirRecords) {

@@ -162,7 +162,7 @@ TEST_F(DynamoDbStreams, AWalkDeletesExpiredItemsUntilTheStreamIsOffAndHasLeftNoT
   Seek("TRIM_HORIZON");
   EXPECT_EQ(Next(), "INSERT >red;REMOVE red> expired;end");
   const Table table = *a.catalog.Read("things");
-  EXPECT_THAT(EncodeTable(table), HasSubstr(R"("format":1,)"));
+  EXPECT_FALSE(table.stream.has_value());
   const std::vector<sdk_v1::Value> rows = RowsOf(table.keyspace());
   ASSERT_EQ(rows.size(), 1U);
   EXPECT_EQ(rows.front().expires_at_ms, table.EndOf(DecodeItem(rows.front().bytes).item));
