@@ -40,7 +40,8 @@ class Participant {
   const ItemPlace& place() const { return action_.place; }
   // The transaction does not change this item, and has seen others really change it. Another version alone
   // does not count: if all transactions check one item and one locks it, all others would then lock it too,
-  // and never stop. The exception is an absent item, whose stub a gateway of 0.4 removes with each read.
+  // and never stop. The exception is an absent item: each transaction that locks it removes the stub,
+  // so a slow reader might never see the same stub twice.
   bool is_busy() const { return !changes_it_ && (others_change_it_ || (manner_.insists && lost_stub_)); }
   // The owner of the pending lock that the last call of Lock has met.
   const std::optional<LockOwner>& blocker() const { return blocker_; }

@@ -135,14 +135,9 @@ bool AddressBook::ClearAddress(const NodeInfoValue& info) {
 
 void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, bool stale_counts) {
   if (!IsUsable(info) || info.id == self_) return;
-  RememberVersion(info.id, info.facts.version);
+  RememberVersion(info.id, info.facts.version);  // An old store has none for a member that is down.
   const auto known = nodes_.find(info.id);
-  // Nodes of 0.4 pass on entries without their names. A name holds for one process, so any entry of that
-  // process may supply it, and none of another may: the node may have been renamed.
   const bool same_process = known != nodes_.end() && known->second.generation == info.generation;
-  if (same_process) RememberName(info.id, info.name);
-  if (same_process && known->second.machine.name.empty()) SetMachine(known->second, info.machine);
-  if (same_process && known->second.region.empty()) known->second.region = info.region;
   // The last word of a member that is down may come first without its counts, and then with them.
   if (same_process && known->second.facts.rows.empty() && !info.facts.rows.empty()) {
     known->second.facts.rows = info.facts.rows;
@@ -151,28 +146,21 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   if (known == nodes_.end() ? full() : !IsNewer(info, known->second)) return;
   if (forming && !ClearAddress(info)) return;
   const auto [entry, added] = nodes_.try_emplace(info.id);
-  changed_ |= added || !SamePlace(entry->second, info);
-  // After a restart, a node of 0.3 tells of the others without their versions.
-  std::string version = info.facts.version.empty() ? entry->second.facts.version : info.facts.version;
-  changed_ |= version != entry->second.facts.version;
-  std::string name = IsNodeName(info.name) ? info.name : same_process ? entry->second.name : "";
-  changed_ |= name != entry->second.name;
+  std::string name = IsNodeName(info.name) ? info.name : "";
+  changed_ |= added || !SamePlace(entry->second, info) || info.facts.version != entry->second.facts.version ||
+              name != entry->second.name;
   if (StateOf(entry->second) != StateOf(info)) news_[info.id] = kNewsRounds;
-  // Nodes of 0.4 pass on no machines. A relayed boot id may be out of date, and would then separate the node
-  // from the others on its machine.
+  // A relayed boot id may be out of date, and would then separate the node from the others on its machine.
   const bool rebooted = entry->second.machine.changes_at_boot() && info.machine.changes_at_boot();
-  if (!same_process && !rebooted && !info.machine.name.empty()) SetMachine(entry->second, info.machine);
+  if (!same_process && !rebooted) SetMachine(entry->second, info.machine);
   MachineLabel machine = std::move(entry->second.machine);
-  std::string region = same_process ? entry->second.region : info.region;  // 0.4 drops that, too.
   NodeFactsValue before = std::exchange(entry->second, info).facts;
   entry->second.machine = std::move(machine);
   if (stale_counts && !before.rows.empty()) {
     entry->second.facts.rows = std::move(before.rows);
     entry->second.facts.partitions = std::move(before.partitions);
   }
-  entry->second.facts.version = std::move(version);
   entry->second.name = std::move(name);
-  entry->second.region = std::move(region);
   heard_[info.id] = now;
 }
 

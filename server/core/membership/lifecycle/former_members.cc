@@ -63,14 +63,9 @@ void FormerMembers::OnLayoutsChanged(Now now) {
 
 void FormerMembers::OnHello(Now now, const control::Hello& hello) {
   const Layouts& layouts = known_.layouts();
-  const NodeInfoValue& sender = hello.known.front();
-  if (Entry* const entry = layouts.IsFormerMember(sender.id) ? Remember(now, sender.id) : nullptr) {
+  const NodeId sender = hello.known.front().id;
+  if (Entry* const entry = layouts.IsFormerMember(sender) ? Remember(now, sender) : nullptr)
     entry->heard_at = now.steady;
-    // An older release makes no announcement. It has finished when it stops dropping rows.
-    const NodeFactsValue& facts = sender.facts;
-    const bool dropping = facts.dropping || !facts.hints_for.empty() || facts.layout_epoch != known_.epoch();
-    if (std::exchange(entry->was_dropping, dropping) && !dropping) OnHandedOver(now, sender.id);
-  }
   const size_t told = std::min(hello.handed_over.size(), control::Hello::kHandedOverMax);
   for (size_t i = 0; i < told; ++i) {
     const NodeId node = hello.handed_over[i];

@@ -56,7 +56,6 @@ class FormerMembers {
   struct Entry {
     Stage stage = Stage::kAwaited;
     std::optional<Micros> heard_at;  // Unset from a restart until the first round.
-    bool was_dropping = false;       // Its last hello said that it was still handing over.
   };
 
   Entry* Remember(Now now, NodeId node);

@@ -136,8 +136,7 @@ void RangeComparison::RowsReply(const Turn& turn, NodeId from, OpId op, const pe
   if (reply.covered_to <= after + '\0' || reply.covered_to > request->covered_to) return Abandon();
   const std::vector<Row> rows = std::exchange(request->rows, {});
   // Rows outside this node's complete ranges may be the last copies, so the peer is to take their old values.
-  // But under a cut above its own, a peer of 0.3 would drop the values that they lack.
-  const uint64_t cut = std::max(request->cut, std::min(parts_.replica.cuts().vouched, reply.cut));
+  const uint64_t cut = std::max(request->cut, parts_.replica.cuts().vouched);
   auto row = rows.begin();
   for (const std::string& wanted : reply.wanted) {
     row = std::find_if(row, rows.end(), [&](const Row& r) { return r.row_key == wanted; });

@@ -176,7 +176,7 @@ TEST(DynamoDbRush, AnUpdateAbortsAYoungTransactionAfterTwoSecondsOfWaitingForOth
 }
 
 // Reading z takes so long that y always has another version in step 3.
-TEST(DynamoDbRush, ASlowReaderLocksAnItemThatOthersChangeOrAnOlderGatewayReads) {
+TEST(DynamoDbRush, ASlowReaderLocksAnItemThatOthersChangeOrWhoseStubTheyRemove) {
   for (const bool is_absent : {false, true}) {
     Rush rush({is_absent ? "z" : "yz"});
     rush.world.on_call = [](const World::Front&, const Request& request) {

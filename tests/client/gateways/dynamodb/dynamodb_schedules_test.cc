@@ -158,8 +158,8 @@ TEST(DynamoDbSchedules, ItemsThatComeAndGo) {
   });
 }
 
-// Again one of x and y is always there. Stubs come and go, and readers share the locks of a gateway of 0.4.
-TEST(DynamoDbSchedules, AbsentItemsBesideAnOlderGateway) {
+// Again one of x and y is always there. Stubs come and go, and readers share the locks of other readers.
+TEST(DynamoDbSchedules, AbsentItemsThatOthersLock) {
   PlaySeeds(150, [](Schedule& s) {
     Play& play = s.Begin({.present = "x", .has_stream = s.world.Below(4) == 0});
     std::vector<Asked> moves;

@@ -60,7 +60,7 @@ class Play {
     if (asked.answer != kUnknown) asked.ended = ++ticks_;
   }
 
-  // What a get of a gateway of 0.4 does to an absent item: it locks it, and so removes any stub.
+  // Takes a read lock on an absent item and releases it, which removes any stub.
   Task<> LockIfAbsent(Front& front, char key) {
     ItemPlace place = {.row_key = RowKeyOf(key)};
     place.table = co_await Describe(front);

@@ -36,12 +36,7 @@ class FormerMembersTest : public testing::Test {
     known.moves.Begin(*MakeView(layout), nullptr);
     former.OnLayoutsChanged(At(kLeftAt));
   }
-  void HearFrom(NodeId node, Micros time, bool dropping) {
-    NodeInfoValue info = InfoOf(node);
-    info.facts.dropping = dropping;
-    info.facts.layout_epoch = known.epoch();
-    former.OnHello(At(time), {.known = {info}});
-  }
+  void HearFrom(NodeId node, Micros time) { former.OnHello(At(time), {.known = {InfoOf(node)}}); }
   void HearThatItHandedOver(NodeId node) {
     former.OnHello(At(kLeftAt), {.known = {InfoOf(kOnlyMember)}, .handed_over = {node}});
   }
@@ -73,12 +68,12 @@ TEST_F(FormerMembersTest, TheyAreAwaitedUntilTheyHaveHandedOver) {
 
 TEST_F(FormerMembersTest, TheWaitEndsAnHourAfterTheyWereLastHeard) {
   Remove(2);
-  HearFrom(kLeaverB, kLeftAt + Seconds(100), /*dropping=*/true);
+  HearFrom(kLeaverB, kLeftAt + Seconds(100));
   Round(kLeftAt + kPatience - Micros{1});
   EXPECT_THAT(former.awaited(), ElementsAre(kLeaverA, kLeaverB));
   Round(kLeftAt + kPatience);
   EXPECT_THAT(former.awaited(), ElementsAre(kLeaverB));
-  HearFrom(kLeaverA, kLeftAt + kPatience, /*dropping=*/true);
+  HearFrom(kLeaverA, kLeftAt + kPatience);
   EXPECT_THAT(former.awaited(), ElementsAre(kLeaverA, kLeaverB)) << "it is back, with its rows";
 }
 
@@ -92,16 +87,6 @@ TEST_F(FormerMembersTest, TheStageDecidesWhenTheAddressExpires) {
   EXPECT_FALSE(known.book.nodes().contains(kLeaverB));
   Round(kLeftAt + kPatience);
   EXPECT_FALSE(known.book.nodes().contains(kLeaverA));
-}
-
-// A node of an older release says only whether it still drops rows.
-TEST_F(FormerMembersTest, OneThatStopsDroppingHasHandedOver) {
-  Remove(1);
-  HearFrom(kLeaverA, kLeftAt, /*dropping=*/false);
-  EXPECT_THAT(former.awaited(), ElementsAre(kLeaverA)) << "it has not begun";
-  HearFrom(kLeaverA, kLeftAt, /*dropping=*/true);
-  HearFrom(kLeaverA, kLeftAt, /*dropping=*/false);
-  EXPECT_THAT(former.awaited(), IsEmpty());
 }
 
 TEST_F(FormerMembersTest, ARestartForgetsNoneOfThem) {
@@ -128,7 +113,7 @@ TEST_F(FormerMembersTest, TheirNumberIsBounded) {
   Remove(last.value);
   EXPECT_THAT(StoredIn(Round(kLeftAt)), SizeIs(kStoredLeaversMax));
   for (uint64_t id = 1; id <= 100; ++id) HearThatItHandedOver(NodeId{id});
-  HearFrom(last, kLeftAt, /*dropping=*/true);
+  HearFrom(last, kLeftAt);
   const std::vector<StoredLeaver> stored = StoredIn(Round(kLeftAt));
   ASSERT_THAT(stored, SizeIs(kStoredLeaversMax));
   EXPECT_EQ(stored.back().node, last);

@@ -147,13 +147,6 @@ TEST(LastVersion, OfAMemberThatIsDownOutlivesRestartsOfAllOthers) {
   EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, FirstVersionAt(kOwnLevel));
 }
 
-TEST(LastVersion, IsNotErasedByNewsWithoutOne) {
-  AddressBook book({.id = IdOf(0), .peer_address = "a"});
-  book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 1, .facts = {.version = "0.4.0"}}, false);
-  book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 2}, false);
-  EXPECT_EQ(book.nodes().at(IdOf(1)).facts.version, "0.4.0");
-}
-
 TEST(GiveUp, IsWhatForceMeans) {
   Losing c;
   c.Die({2});

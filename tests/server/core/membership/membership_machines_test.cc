@@ -27,13 +27,13 @@ class MachinesInTheBook : public testing::Test {
   AddressBook book_{OnMachine(1, "boot:own")};
 };
 
-TEST_F(MachinesInTheBook, OnlyTheNodeItselfCanSayThatItHasNone) {
-  Relayed(OnMachine(2, "", 1, 5));
+TEST_F(MachinesInTheBook, OnlyTheNodeItselfCanChangeTheMachineOfItsProcess) {
   Relayed(OnMachine(2, "a", 1, 4));
-  Relayed(OnMachine(2, "", 1, 6));
-  Relayed(OnMachine(2, "", 2));
+  Relayed(OnMachine(2, "b", 1, 5));
   EXPECT_EQ(Of(2), "a");
-  book_.HeardOfMachine(OnMachine(2, "", 2));
+  book_.HeardOfMachine(OnMachine(2, "b", 1, 6));
+  EXPECT_EQ(Of(2), "b");
+  Relayed(OnMachine(2, "", 2));
   EXPECT_EQ(Of(2), "");
 }
 

@@ -110,23 +110,5 @@ TEST(MembershipRegions, AnAbortTakesTheFirstNamesBack) {
   EXPECT_EQ(EncodeLayout(c.layout())[0], 1);
 }
 
-TEST(MembershipRegions, GossipThroughAnOlderNodeKeepsTheRegion) {
-  AddressBook book({.id = NodeId{1}, .peer_address = "a"});
-  const auto hear = [&](uint64_t generation, uint64_t heartbeat, const char* region) {
-    book.Merge({},
-               {.id = NodeId{2},
-                .peer_address = "b",
-                .generation = generation,
-                .heartbeat = heartbeat,
-                .region = region},
-               false, false);
-    return book.nodes().at(NodeId{2}).region;
-  };
-  EXPECT_EQ(hear(1, 5, ""), "");
-  EXPECT_EQ(hear(1, 4, "west"), "west");
-  EXPECT_EQ(hear(1, 6, ""), "west");
-  EXPECT_EQ(hear(2, 1, ""), "");
-}
-
 }  // namespace
 }  // namespace gyre
