@@ -110,7 +110,7 @@ class RunningNode : public Gyred {
               {.durability = config.storage.durability,
                .path = identity_.store_dir(),
                .disk_reserve_bytes = config.limits.disk_reserve_bytes,
-               .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
+               .took = [this](Duration time) { commit_seconds_.Observe(FractionalSeconds(time)); },
                .turned = LogDisk,
                .pulse = watchdog_.commit(),
                .cores = static_cast<size_t>(OwnPartOfMachine(config).cores),

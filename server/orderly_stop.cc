@@ -11,13 +11,13 @@ namespace gyre {
 // Unary calls are not waited for: their clients cannot be told, and only a refusal sends them elsewhere.
 void GiveNotice(const Backend& backend) {
   constexpr int kLookEveryMs = 10;
-  constexpr Micros kQuiet = Millis(300);  // an SDK fetches a topology at most every 250 ms
+  constexpr Duration kQuiet = Millis(300);  // an SDK fetches a topology at most every 250 ms
   const auto now = [&] { return backend.clock.Read().steady; };
   backend.inbox.Push(AnnounceStop{});
   backend.entry.Reach(Entry::Stage::kStopping);
-  Micros quiet_at = now() + kQuiet;
+  Instant quiet_at = now() + kQuiet;
   uint64_t calls = backend.counters.session_calls;
-  for (const Micros end = now() + Restarts::kReleasePatience; now() < end; poll(nullptr, 0, kLookEveryMs)) {
+  for (const Instant end = now() + Restarts::kReleasePatience; now() < end; poll(nullptr, 0, kLookEveryMs)) {
     if (const uint64_t before = std::exchange(calls, backend.counters.session_calls); before != calls)
       quiet_at = now() + kQuiet;
     const NodeNumbers lane = backend.lane_stats.Read();

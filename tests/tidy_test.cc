@@ -234,6 +234,7 @@ const Ban kBans[] = {
     {"client/gateways/dynamodb/protocol/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
     // The simulator steps the node's operations, and needs to see their state.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
+    {"server/", std::regex("^ *Duration \\w+;"), "an initialiser, without which it is not zero"},
     {"server/", kVersionTest, "a row of ring/features.h"},
     {"client/", kVersionTest, "a row of ring/features.h"},
     // The wall clock can be stepped. The exceptions need a time of day, and keep no deadline by it.
@@ -509,6 +510,7 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
        {"status.message().find(kPhrase)", "status.error_message().starts_with(kPhrase)",
         "absl::StrContains(cause, kPhrase)", "obstacle.find(kPhrase)", "blocker.why() == \"it is down\""})
     EXPECT_THAT(CheckBans({"client/a.cc", search}), testing::SizeIs(1)) << search;
+  EXPECT_THAT(CheckBans({"server/core/a.h", "  Duration lag_;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckLocks({"server/a.h", "std::mutex mutex_;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckFirstLine({"ring/a.h", "#pragma once\n"}),
               ElementsAre("ring/a.h:1: the first line must be a comment that says the file's one job"));

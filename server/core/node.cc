@@ -24,7 +24,7 @@ bool DropsKeyspace(const View& before, const View& after) {
 // batches.
 void RenewLeaseEarly(const Turn& turn, Replica& replica) {
   if (replica.clock().NeedsPersist(turn.time_ms + ActorClock::kLeaseMillis / 4))
-    replica.PersistClock(turn, CounterOfMillis(turn.time_ms));
+    replica.PersistClock(turn, Timestamp::FromMillis(turn.time_ms));
 }
 
 }  // namespace
@@ -121,12 +121,12 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
              },
              input);
   PassOnNews(turn);
-  if (heartbeats_.LearnTimestampFloor(turn)) coordinator_.ClockAdvanced(turn);
+  if (heartbeats_.LearnWriteBound(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
   if (out.replies.size() > replies) NoticeReplies(turn, replies);
 }
 
-void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Micros deadline) {
+void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Instant deadline) {
   if (absl::Status status = ServesClients(); !status.ok())
     return ChangeFeed::Refuse(turn, poller, std::move(status));
   feed_.Ask(turn, poller, std::move(call), deadline);
@@ -149,7 +149,7 @@ void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Mic
 void Node::NoticeReplies(const Turn& turn, size_t first) {
   for (const Outbox::Reply& reply : std::span(turn.out.replies).subspan(first)) {
     // A refusal is quick, and no sign that all is well.
-    if (reply.operation && reply.arrived != Micros{} && !absl::IsResourceExhausted(reply.result.status))
+    if (reply.operation && reply.arrived != Instant() && !absl::IsResourceExhausted(reply.result.status))
       headroom_.CallEnded(turn.now.steady - reply.arrived);
   }
 }
@@ -307,8 +307,8 @@ void Node::Tick(Now now, Outbox& out) {
   GivePages(turn);
 }
 
-std::optional<Micros> Node::next_deadline() const {
-  std::optional<Micros> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
+std::optional<Instant> Node::next_deadline() const {
+  std::optional<Instant> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
   next = Earlier(next, feed_.next_deadline());
   if (draining_ || rolled_back()) return next;
   for (const BackgroundJob* const job : jobs_) next = Earlier(next, job->next_deadline());

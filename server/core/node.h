@@ -51,8 +51,8 @@ class Node {
   void Step(Now now, Input&& input, Outbox& out);
   // These are the next to be stepped, all of them: many rows are fetched from memory in the time of one.
   void Expect(std::span<const Input> inputs);
-  void Tick(Now now, Outbox& out);              // gives up on work whose deadline is <= now
-  std::optional<Micros> next_deadline() const;  // when Tick has something to do; nullopt: not by itself
+  void Tick(Now now, Outbox& out);               // gives up on work whose deadline is <= now
+  std::optional<Instant> next_deadline() const;  // when Tick has something to do; nullopt: not by itself
 
   // What messages that leave now say of the layouts.
   LayoutMark mark() const { return layouts_.mark(); }
@@ -106,7 +106,7 @@ class Node {
   bool MayHoldWritesInHints() const;
   Turn TurnAt(Now reading, Outbox& out);
   bool Hears(const Turn& turn, const FromPeer& input);
-  void StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Micros deadline);
+  void StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Instant deadline);
   void StepPeerUp(const Turn& turn, NodeId node);
   void StepPeerDown(const Turn& turn, NodeId node);
   void StepAnnounceStop(const Turn& turn);

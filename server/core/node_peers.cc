@@ -36,8 +36,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   std::visit(
       Overloaded{
           [&](peer::Forward& forward) {
-            if (input.arrived == Micros{}) input.arrived = turn.now.steady;
-            const Micros deadline = input.arrived + forward.timeout;
+            if (input.arrived == Instant()) input.arrived = turn.now.steady;
+            const Instant deadline = input.arrived + forward.timeout;
             if (auto* const poll = std::get_if<ChangesCall>(&forward.call))
               return StepQuestion(turn, {from, op}, std::move(*poll), deadline);
             const Origin origin = Origin::OfPeer(input, forward.call);
@@ -86,7 +86,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
               return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
             // The acceptor needs to know when the read began, and this node's own messages carry no
             // time.
-            if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
+            if (page.tells_contested && input.arrived == Instant()) input.arrived = turn.now.steady;
             replica_.FetchPage(turn, std::move(input));
           },
           [&](peer::FetchPageReply& reply) {
@@ -127,7 +127,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             voter_recovery_.OnHeartbeat(from, input.layout.epoch);
           },
           [&](peer::Propose& asked) {
-            const bool is_reserved = from != turn.self && !asked.is_read() &&
+            const bool is_reserved = from != turn.self &&
+                                     !std::holds_alternative<peer::Read>(asked.request) &&
                                      coordinator_.proposer().OnRivalProposal(turn, asked.row_key);
             acceptor_.Answer(turn, std::move(input), is_reserved);
           },

@@ -12,10 +12,10 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kScrubSavedEvery = Seconds(10);
-constexpr Micros kScrubRetriedAfter = Seconds(60);
-constexpr Micros kRestAfterHealed = Seconds(3600);
-constexpr Micros kRestAfterLeafMin = Seconds(2);
+constexpr Duration kScrubSavedEvery = Seconds(10);
+constexpr Duration kScrubRetriedAfter = Seconds(60);
+constexpr Duration kRestAfterHealed = Seconds(3600);
+constexpr Duration kRestAfterLeafMin = Seconds(2);
 constexpr int64_t kRestPerLeafTime = 100;
 
 absl::Status ScrubberStops() { return absl::UnavailableError("this node is shutting down"); }
@@ -145,15 +145,15 @@ void Scrubber::GoOn() {
 // So a sample of what it reads soon finds that leaf. Writes in flight make sums differ, too, so the sample is
 // small.
 void Scrubber::RecountLastCompared() {
-  const Micros begun = clock_.Read().steady;
+  const Instant begun = clock_.Read().steady;
   if (begun < leaf_at_) return;
   const std::string row_key = store_.disk.TakeLastCompared();
   ByteReader in(row_key);
   const ScrubPlace leaf = {in.Fixed32(), MerkleTree::LeafOf(in.Fixed64())};
   if (!in.ok()) return;
   Scrub(store_, leaf).RecountLeaf([this](uint64_t cost) { return PaceOrYield(cost); }).IgnoreError();
-  const Micros now = clock_.Read().steady;
-  leaf_at_ = now + std::max(kRestAfterLeafMin, Micros{(now - begun).value * kRestPerLeafTime});
+  const Instant now = clock_.Read().steady;
+  leaf_at_ = now + std::max(kRestAfterLeafMin, (now - begun) * kRestPerLeafTime);
 }
 
 void Scrubber::Ended(const absl::Status& status) {
@@ -171,11 +171,11 @@ void Scrubber::Ended(const absl::Status& status) {
 
 absl::Status Scrubber::Pace(uint64_t cost) {
   cost_ += cost;
-  const Micros pause = TimeAtRate(cost, std::max(options_.spend(cost), Headroom::kRateMin));
+  const Duration pause = TimeAtRate(cost, std::max(options_.spend(cost), Headroom::kRateMin));
   if (clock_.Read().steady >= save_at_) Save();
   EndUnwanted();
   const absl::MutexLock lock(&mutex_);
-  mutex_.AwaitWithTimeout(absl::Condition(&stopping_), absl::Microseconds(pause.value));
+  mutex_.AwaitWithTimeout(absl::Condition(&stopping_), absl::FromChrono(pause));
   return stopping_ ? ScrubberStops() : absl::OkStatus();
 }
 

@@ -81,10 +81,10 @@ class Scrubber {
   ScrubState state_;
   uint64_t healed_seen_;     // StoreDamage::healed when that last began a scrub
   bool for_healed_ = false;  // the scrub under way is that one
-  Micros healed_at_;         // each of these: not again before
-  Micros leaf_at_;
-  Micros retry_at_;
-  Micros save_at_;
+  Instant healed_at_;        // each of these: not again before
+  Instant leaf_at_;
+  Instant retry_at_;
+  Instant save_at_;
   std::thread thread_;
 };
 

@@ -101,7 +101,7 @@ void Admission::Submit(Account& account, std::vector<Input> calls, std::span<con
     Charge(account, cost);  // others may do so at the same time: the limit is not exact
     return inbox_.PushAll(std::move(calls));
   }
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   std::vector<Input> small;
   std::vector<Waiting> refused;
   {
@@ -114,7 +114,7 @@ void Admission::Submit(Account& account, std::vector<Input> calls, std::span<con
         continue;
       }
       const auto& call = std::get<ClientCall>(calls[i]);
-      const Micros give_up = now + Micros{(call.deadline - now).value / 2};
+      const Instant give_up = now + (call.deadline - now) / 2;
       Waiting waiting = {{}, costs[i], WaitingBytesOf(call.call), give_up, &account};
       waiting.call = std::move(calls[i]);
       if (!Enqueue(waiting)) refused.push_back(std::move(waiting));
@@ -226,7 +226,7 @@ std::vector<Admission::Waiting> Admission::TakeIf(Account& account, Chosen chose
 
 void Admission::Tick() {
   if (waiting_ == 0) return;
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   std::vector<Waiting> late;
   {
     const absl::MutexLock lock(&mutex_);

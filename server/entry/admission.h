@@ -57,7 +57,7 @@ class Admission {
     Input call;
     size_t cost = 0;
     size_t bytes = 0;  // that it holds while it waits
-    Micros give_up;
+    Instant give_up;
     Account* account = nullptr;
     size_t price = 0;  // What its share has charged, at most `cost`. 0: it has no limited share.
   };

@@ -48,10 +48,10 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
 
 }  // namespace
 
-Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
+Duration ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
   const int64_t asked =
       client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, timeout_ms_max);
-  return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
+  return Duration(std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1));
 }
 
 absl::Status Entry::Check(const Caller& caller, const Call& call) {
@@ -65,9 +65,9 @@ absl::Status Entry::Check(const Caller& caller, const Call& call) {
 }
 
 // A write with a timestamp limit is refused by that limit, and exactly.
-Micros Entry::TimeLostInPauses(const Call& call, Micros now) const {
+Duration Entry::TimeLostInPauses(const Call& call, Instant now) const {
   const auto of_write = [&](const auto& write) {
-    return write.timestamp_limit_ms == 0 ? pauses_.Recent(now) : Micros{};
+    return write.timestamp_limit_ms == 0 ? pauses_.Recent(now) : Duration();
   };
   if (const auto* const put = std::get_if<PutCall>(&call)) return of_write(*put);
   if (const auto* const del = std::get_if<DeleteCall>(&call)) return of_write(*del);
@@ -75,9 +75,9 @@ Micros Entry::TimeLostInPauses(const Call& call, Micros now) const {
 }
 
 // A caller without a timeout is still waiting.
-absl::Status Entry::DeductPauses(Request& request, Micros now) const {
+absl::Status Entry::DeductPauses(Request& request, Instant now) const {
   if (request.timeout_ms <= 0) return absl::OkStatus();
-  const int64_t lost_ms = TimeLostInPauses(*request.call, now).value / 1000;
+  const int64_t lost_ms = WholeMillis(TimeLostInPauses(*request.call, now));
   if (lost_ms < request.timeout_ms) {
     request.timeout_ms -= lost_ms;
     return absl::OkStatus();
@@ -88,7 +88,7 @@ absl::Status Entry::DeductPauses(Request& request, Micros now) const {
 }
 
 void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   for (Request& request : requests) {
     if (!request.call.ok()) continue;
     absl::Status status = Check(caller, *request.call);
@@ -114,7 +114,7 @@ void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect e
       continue;
     }
     counters_.NoteKeys(*request.call, state_, now);
-    const Micros deadline = now + ServerTimeout(request.timeout_ms);
+    const Instant deadline = now + ServerTimeout(request.timeout_ms);
     if (charge.limited) {
       limited.emplace_back(ClientCall{ticket, *std::move(request.call), deadline, now}, charge);
       continue;

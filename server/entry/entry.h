@@ -23,7 +23,7 @@ inline constexpr int64_t kTimeoutMsMax = int64_t{10} * 60 * 1000;
 
 // How long the node works on a call: a little less than its client waits, so that the answer still arrives
 // in time. 0 or less stands for 5 s, and a longer time is cut to `timeout_ms_max`.
-Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max = kTimeoutMsMax);
+Duration ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max = kTimeoutMsMax);
 
 // Thread-safe.
 class Entry {
@@ -53,7 +53,7 @@ class Entry {
 
   // The part of its timeout that a call which is read now may have spent in the sockets of this paused node.
   // It is zero for a call that does no harm when it begins late.
-  Micros TimeLostInPauses(const Call& call, Micros now) const;
+  Duration TimeLostInPauses(const Call& call, Instant now) const;
 
   Shares& shares() { return shares_; }
   PauseMeter& pauses() { return pauses_; }
@@ -71,7 +71,7 @@ class Entry {
 
  private:
   absl::Status Check(const Caller& caller, const Call& call);
-  absl::Status DeductPauses(Request& request, Micros now) const;
+  absl::Status DeductPauses(Request& request, Instant now) const;
 
   Clock& clock_;
   const ClusterState& state_;

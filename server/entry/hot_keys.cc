@@ -67,8 +67,8 @@ HotKeys::Report HotKeys::Look() const {
   return report;
 }
 
-void RecentHotKeys::Note(const Call& call, Micros now) {
-  const int64_t number = now.value / kPeriod.value;
+void RecentHotKeys::Note(const Call& call, Instant now) {
+  const int64_t number = now.time_since_epoch() / kPeriod;
   Period& period = periods_[static_cast<size_t>(number) % 2];
   if (!period.keys.Samples()) return;
   if (period.number.exchange(number) != number) period.keys.Forget();
@@ -79,11 +79,11 @@ void RecentHotKeys::Note(const Call& call, Micros now) {
       call);
 }
 
-HotKeys::Report RecentHotKeys::Look(Micros now) const {
+HotKeys::Report RecentHotKeys::Look(Instant now) const {
   HotKeys::Report all;
   std::map<std::pair<std::string, std::string>, HotKeys::Hot> by_key;
   for (const Period& period : periods_) {
-    if (period.number < now.value / kPeriod.value - 1) continue;
+    if (period.number < now.time_since_epoch() / kPeriod - 1) continue;
     const HotKeys::Report report = period.keys.Look();
     all.calls += report.calls;
     for (const HotKeys::Hot& hot : report.keys) {

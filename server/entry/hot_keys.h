@@ -59,11 +59,11 @@ class HotKeys {
 // The hot keys of the current period and the one before, so of the last 30 to 60 seconds.
 class RecentHotKeys {
  public:
-  static constexpr Micros kPeriod = Seconds(30);
+  static constexpr Duration kPeriod = Seconds(30);
 
   // A call without a key is not counted.
-  void Note(const Call& call, Micros now);
-  HotKeys::Report Look(Micros now) const;
+  void Note(const Call& call, Instant now);
+  HotKeys::Report Look(Instant now) const;
 
  private:
   struct Period {

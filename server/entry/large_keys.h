@@ -17,16 +17,16 @@ class LargeKeys {
  public:
   static constexpr size_t kBytesMin = size_t{16} << 10;
   static constexpr size_t kPlaces = 16;
-  static constexpr Micros kKept = Seconds(3600);
+  static constexpr Duration kKept = Seconds(3600);
 
   struct Large {
     std::string keyspace;
     std::string key;
     size_t bytes = 0;
-    Micros at;
+    Instant at;
   };
 
-  void Note(const Call& call, Micros now) {
+  void Note(const Call& call, Instant now) {
     const auto* const put = std::get_if<PutCall>(&call);
     if (put == nullptr || put->value.size() < kBytesMin) return;
     if (put->key.size() > kKeyBytesMax || put->keyspace.size() > KeyspaceSpec::kNameBytesMax) return;
@@ -40,7 +40,7 @@ class LargeKeys {
   }
 
   // The largest first.
-  std::vector<Large> Look(Micros now) {
+  std::vector<Large> Look(Instant now) {
     const absl::MutexLock lock(&mutex_);
     std::erase_if(keys_, [&](const Large& each) { return now - each.at > kKept; });
     return keys_;

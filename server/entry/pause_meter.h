@@ -20,11 +20,11 @@ namespace gyre {
 // Thread-safe. It has no clock; PauseTimer feeds it.
 class PauseMeter {
  public:
-  static constexpr Micros kTickEvery = Millis(100);
+  static constexpr Duration kTickEvery = Millis(100);
   // A pause counts for this many ticks, in which the node reads what has piled up in its sockets.
   static constexpr size_t kTicksRemembered = 10;
 
-  void Tick(Micros now) {
+  void Tick(Instant now) {
     const absl::MutexLock lock(&mutex_);
     pauses_[ticks_++ % kTicksRemembered] = PauseSinceTick(now);
     last_tick_ = now;
@@ -33,20 +33,20 @@ class PauseMeter {
   // How long a call that is read now may have waited because of pauses. It overestimates each pause by up to
   // kTickEvery, and may miss one that is shorter than twice that. It includes a pause that the next Tick has
   // yet to notice, because any thread may be the first to wake. Zero before the first Tick.
-  Micros Recent(Micros now) const {
+  Duration Recent(Instant now) const {
     const absl::MutexLock lock(&mutex_);
     return std::accumulate(pauses_.begin(), pauses_.end(), PauseSinceTick(now));
   }
 
  private:
-  Micros PauseSinceTick(Micros now) const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
-    const Micros gap = now - last_tick_.value_or(now);
-    return gap > kTickEvery + kTickEvery ? gap : Micros{};
+  Duration PauseSinceTick(Instant now) const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    const Duration gap = now - last_tick_.value_or(now);
+    return gap > 2 * kTickEvery ? gap : Duration();
   }
 
   mutable absl::Mutex mutex_;
-  std::optional<Micros> last_tick_ ABSL_GUARDED_BY(mutex_);
-  std::array<Micros, kTicksRemembered> pauses_ ABSL_GUARDED_BY(mutex_) = {};
+  std::optional<Instant> last_tick_ ABSL_GUARDED_BY(mutex_);
+  std::array<Duration, kTicksRemembered> pauses_ ABSL_GUARDED_BY(mutex_) = {};
   size_t ticks_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 

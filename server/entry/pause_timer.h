@@ -1,7 +1,6 @@
 // The thread that feeds a PauseMeter. It does nothing else, so that a slow disk cannot look like a pause.
 #pragma once
 
-#include <chrono>
 #include <future>
 #include <thread>
 
@@ -17,10 +16,9 @@ class PauseTimer {
   PauseTimer(Clock& clock, PauseMeter& meter)
       : thread_([&clock, &meter, stop = stop_.get_future()] {
           NameThisThread("pauses");
-          constexpr std::chrono::microseconds kPeriod{PauseMeter::kTickEvery.value};
           do {
             meter.Tick(clock.Read().steady);
-          } while (stop.wait_for(kPeriod) == std::future_status::timeout);
+          } while (stop.wait_for(PauseMeter::kTickEvery) == std::future_status::timeout);
         }) {}
   ~PauseTimer() {  // NOLINT(bugprone-exception-escape): the promise is set only here.
     stop_.set_value();

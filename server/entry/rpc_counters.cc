@@ -6,7 +6,7 @@
 
 namespace gyre {
 
-void RpcCounters::NoteKeys(const Call& call, const ClusterState& state, Micros now) {
+void RpcCounters::NoteKeys(const Call& call, const ClusterState& state, Instant now) {
   hot_keys.Note(call, now);
   large_keys.Note(call, now);
   if (!hot_partitions.Samples()) return;

@@ -34,7 +34,7 @@ struct RpcCounters {
       calls_failed.fetch_add(1, std::memory_order_relaxed);
   }
   // Of a call that is on its way to the lane.
-  void NoteKeys(const Call& call, const ClusterState& state, Micros now);
+  void NoteKeys(const Call& call, const ClusterState& state, Instant now);
 };
 
 }  // namespace gyre

@@ -12,8 +12,8 @@ namespace {
 // After a third of a call's timeout an SDK asks another node, and no longer knows the outcome at this one.
 // The refusal must arrive before that.
 constexpr int64_t kWaitsPerTimeout = 4;
-constexpr Micros kRefuseTogether = Millis(2);  // bounds how often the queues are searched
-constexpr Micros kSweepSharesEvery = Seconds(60);
+constexpr Duration kRefuseTogether = Millis(2);  // bounds how often the queues are searched
+constexpr Duration kSweepSharesEvery = Seconds(60);
 
 absl::Status ShareIsFull(const std::string& keyspace) {
   return absl::ResourceExhaustedError("this client has used up its share of keyspace \"" + keyspace +
@@ -30,7 +30,7 @@ size_t Shares::LimitOf(const std::string& client, const std::string& keyspace) c
 }
 
 void Shares::SetRules(std::vector<ShareRule> rules) {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   const absl::MutexLock lock(&mutex_);
   rules_ = std::move(rules);
   Queue admitted;
@@ -104,14 +104,14 @@ bool Shares::HasPlace(const Share& share, size_t bytes) const {
 }
 
 void Shares::Submit(Admission::Account& account, std::vector<std::pair<ClientCall, Charge>> calls) {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   {
     const absl::MutexLock lock(&mutex_);
     Queue admitted;
     for (auto& [call, charge] : calls) {
       Share& share = *charge.share;
       const size_t bytes = Admission::WaitingBytesOf(call.call);
-      const Micros give_up = now + Micros{(call.deadline - now).value / kWaitsPerTimeout};
+      const Instant give_up = now + (call.deadline - now) / kWaitsPerTimeout;
       Admission::Waiting waiting = {std::move(call), charge.cost, bytes, give_up, &account, charge.cost};
       // While calls wait, the share is full. So this one overtakes none.
       const bool fits = share.limit == 0 || share.charged < share.limit;
@@ -145,7 +145,7 @@ void Shares::Dequeue(Share& share, Queue::iterator call, Queue& into) {
   if (share.waiting.empty()) with_waiting_.erase(&share);
 }
 
-void Shares::LetIn(Share& share, Micros now, Queue& admitted) {
+void Shares::LetIn(Share& share, Instant now, Queue& admitted) {
   while (!share.waiting.empty() && (share.limit == 0 || share.charged < share.limit)) {
     Dequeue(share, share.waiting.begin(), admitted);
     Admission::Waiting& next = admitted.back();
@@ -243,16 +243,16 @@ bool Shares::AwaitLate() {
       late_.Wait(&mutex_);
       continue;
     }
-    const Micros left = *first_give_up_ + kRefuseTogether - clock_.Read().steady;
-    if (left.value <= 0) break;
-    late_.WaitWithTimeout(&mutex_, absl::Microseconds(left.value));
+    const Duration left = *first_give_up_ + kRefuseTogether - clock_.Read().steady;
+    if (left <= Duration()) break;
+    late_.WaitWithTimeout(&mutex_, absl::FromChrono(left));
   }
   return !ended_;
 }
 
 void Shares::RefuseLate() {
   DeliverRefusals();
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   {
     const absl::MutexLock lock(&mutex_);
     if (!first_give_up_ || now < *first_give_up_ + kRefuseTogether) return;
@@ -271,7 +271,7 @@ void Shares::End() {
 }
 
 void Shares::Sweep() {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   const absl::MutexLock lock(&mutex_);
   if (now < sweep_at_) return;
   sweep_at_ = now + kSweepSharesEvery;

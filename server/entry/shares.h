@@ -132,7 +132,7 @@ class Shares {
   static size_t CostIn(const Share& share, const Call& call);
   bool HasPlace(const Share& share, size_t bytes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Dequeue(Share& share, Queue::iterator call, Queue& into) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void LetIn(Share& share, Micros now, Queue& admitted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void LetIn(Share& share, Instant now, Queue& admitted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void PassOn(Queue admitted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Refuse(Share& share, const Admission::Waiting& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RefuseIf(absl::FunctionRef<bool(const Admission::Waiting&)> chosen) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -150,10 +150,10 @@ class Shares {
   absl::flat_hash_set<Share*> with_waiting_ ABSL_GUARDED_BY(mutex_);
   size_t waiting_calls_ ABSL_GUARDED_BY(mutex_) = 0;
   size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::optional<Micros> first_give_up_ ABSL_GUARDED_BY(mutex_);      // No waiting call is late before that.
+  std::optional<Instant> first_give_up_ ABSL_GUARDED_BY(mutex_);     // No waiting call is late before that.
   std::vector<Outbox::Reply> refusals_ ABSL_GUARDED_BY(mutex_);      // Not delivered yet.
   std::map<std::string, uint64_t> refused_ ABSL_GUARDED_BY(mutex_);  // by keyspace
-  Micros sweep_at_ ABSL_GUARDED_BY(mutex_);
+  Instant sweep_at_ ABSL_GUARDED_BY(mutex_);
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

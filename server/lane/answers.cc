@@ -70,7 +70,7 @@ peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
       return false;
     }
     const bool left_out_enough = left_out > kLeftOutMax;
-    if (page.newer_than != 0 && !left_out_enough && NewestCounter(record) <= page.newer_than) {
+    if (!page.newer_than.is_zero() && !left_out_enough && NewestCounter(record) <= page.newer_than) {
       left_out += CostOfRow(record);
       if (left_out <= kLeftOutMax) return true;
     }
@@ -177,7 +177,7 @@ absl::Status LoadFacts(Engine& engine, NodeConfig& config, std::optional<ActorSt
   status.Update(LoadFact(engine, kMetaVouchedCut, DecodeVouchedCut, vouched));
   // Without the fact, 0.3 has used the store last. A cut above the excuse came by an exchange, and a member
   // announces none while it has rows outside its ranges.
-  const uint64_t exchanged = config.cuts.cut > config.cuts.excused ? config.cuts.cut : 0;
+  const Timestamp exchanged = config.cuts.cut > config.cuts.excused ? config.cuts.cut : Timestamp();
   config.cuts.vouched = vouched.cut == config.cuts.cut ? vouched.vouched : exchanged;
   config.restarted = actor.has_value();
   config.damage_accepted = engine.Get(Table::kMeta, kMetaFilling).value_or("") == kDamageAccepted;
@@ -192,7 +192,7 @@ absl::StatusOr<std::vector<EngineWrite>> FactsToFillAnew(Engine& engine) {
   CutMarks marks;
   absl::Status status = LoadFact(engine, kMetaStableCut, DecodeCutMarks, marks);
   if (!status.ok()) return status;
-  marks.cut = 0;
+  marks.cut = Timestamp();
   MoveState moves;
   status = LoadFact(engine, kMetaMoves, DecodeMoveState, moves);
   if (!status.ok() && !absl::IsDataLoss(status)) return status;

@@ -21,7 +21,7 @@ namespace gyre {
 class ClusterState {
  public:
   using Known = std::map<NodeId, NodeInfoValue>;
-  using Heard = std::map<NodeId, Micros>;  // when a node was last heard of in this life, by the steady clock
+  using Heard = std::map<NodeId, Instant>;  // when a node was last heard of in this life, by the steady clock
 
   // nullptr before the cluster has formed.
   std::shared_ptr<const View> view() const {
@@ -42,12 +42,12 @@ class ClusterState {
     return known_;
   }
   // Blocks until the control loop has published what it knows once more, or for `timeout`.
-  void AwaitNews(absl::Duration timeout) const {
+  void AwaitNews(Duration timeout) const {
     const absl::MutexLock lock(&mutex_);
-    news_.WaitWithTimeout(&mutex_, timeout);
+    news_.WaitWithTimeout(&mutex_, absl::FromChrono(timeout));
   }
   // nullopt: not in this life.
-  std::optional<Micros> heard(NodeId node) const {
+  std::optional<Instant> heard(NodeId node) const {
     absl::MutexLock lock(&mutex_);
     const auto found = heard_.find(node);
     if (found == heard_.end()) return std::nullopt;

@@ -9,23 +9,23 @@
 #include <utility>
 
 #include "server/lane/answers.h"
+#include "server/lane/machine_clock.h"
 #include "server/lane/thread_name.h"
 #include "server/lane/write_limits.h"
 #include "storage/format/meta_codec.h"
-#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
 
 constexpr size_t kRecountRowsPerStep = 2000;
-constexpr absl::Duration kSaveEvery = absl::Minutes(5);
+constexpr Duration kSaveEvery = std::chrono::minutes(5);
 constexpr uint64_t kSaveAfterBytes = 128 << 20;  // of log that a start would replay
 constexpr uint64_t kLogWorthReleasing = 256 << 10;
-constexpr absl::Duration kWatchEvery = absl::Seconds(1);
+constexpr Duration kWatchEvery = Seconds(1);
 constexpr uint64_t kWatchAfterBytes = 4 << 20;  // a fast disk would fill the reserve within that second
-constexpr absl::Duration kShortageLasts = absl::Seconds(5);
-constexpr absl::Duration kQuietAfter = absl::Seconds(5);
-constexpr absl::Duration kPressureEvery = absl::Milliseconds(50);
+constexpr Duration kShortageLasts = Seconds(5);
+constexpr Duration kQuietAfter = Seconds(5);
+constexpr Duration kPressureEvery = Millis(50);
 constexpr double kPressureToResume = 0.75;
 
 }  // namespace
@@ -35,8 +35,8 @@ CommitThread::CommitThread(Store& store, Options options, LaneInbox& lane)
       options_(std::move(options)),
       lane_(lane),
       readers_(store, clock_, lane, options_.cores),
-      save_at_(SteadyNow() + kSaveEvery),
-      watch_at_(SteadyNow()),
+      save_at_(SteadyInstant() + kSaveEvery),
+      watch_at_(SteadyInstant()),
       thread_([this] { Loop(); }) {}
 
 void CommitThread::TellFullPartitions() {
@@ -77,9 +77,9 @@ void CommitThread::CommitNow(Batch batch) {
   // Lent to the store: a copy of each would allocate, and count references in memory far away.
   for (RowCommit& row : batch.rows)
     rows.push_back({std::move(row.row_key), std::move(row.before), std::move(row.after)});
-  const absl::Time begun = SteadyNow();
+  const Instant begun = SteadyInstant();
   absl::Status status = store_.Commit(rows, FactsOf(batch), options_.durability);
-  if (options_.took) options_.took(SteadyNow() - begun);
+  if (options_.took) options_.took(SteadyInstant() - begun);
   batches_.fetch_add(1, std::memory_order_relaxed);
   rows_.fetch_add(rows.size(), std::memory_order_relaxed);
   if (!status.ok()) {
@@ -106,12 +106,12 @@ void CommitThread::CommitNow(Batch batch) {
 // Every batch waits a little, so that none has to wait long. Meanwhile the next one grows, and callers, who
 // have a limited number of calls in flight, slow down.
 void CommitThread::Pace(uint64_t bytes) {
-  if (const absl::Time now = SteadyNow();
+  if (const Instant now = SteadyInstant();
       now >= pressure_due_ || bytes_since_watch_ + bytes > kWatchAfterBytes) {
     pressure_ = store_.engine().WriteBacklog().pressure;
     pressure_due_ = now + kPressureEvery;
   }
-  if (pressure_ > 0) absl::SleepFor(PauseBefore(bytes, pressure_));
+  if (pressure_ > 0) absl::SleepFor(absl::FromChrono(PauseBefore(bytes, pressure_)));
 }
 
 // With the sums saved, the logs can go as soon as the compaction has flushed them.
@@ -152,8 +152,7 @@ void CommitThread::Loop() {
   std::vector<Job> jobs;
   bool open = true;
   while (open) {
-    const absl::Duration wait =
-        recounting_ ? absl::ZeroDuration() : std::min(save_at_, watch_at_) - SteadyNow();
+    const Duration wait = recounting_ ? Duration() : std::min(save_at_, watch_at_) - SteadyInstant();
     options_.pulse->Beat();
     open = jobs_.Drain(wait, jobs);
     for (Job& job : jobs) {
@@ -167,7 +166,7 @@ void CommitThread::Loop() {
 }
 
 void CommitThread::Background() {
-  const absl::Time now = SteadyNow();
+  const Instant now = SteadyInstant();
   // With its index entry, its log and a flush, a small row takes several times its size.
   const uint64_t watch_after = std::clamp(free_bytes_ / 32, kWatchAfterBytes / 16, kWatchAfterBytes);
   if (now >= watch_at_ || bytes_since_watch_ > watch_after) {
@@ -189,7 +188,7 @@ void CommitThread::Background() {
 }
 
 // The log since the last save stays on disk, and a start after a crash replays it.
-bool CommitThread::ShouldSaveSums(absl::Time now) const {
+bool CommitThread::ShouldSaveSums(Instant now) const {
   const uint64_t most = size_bytes_ == 0 ? kSaveAfterBytes : std::min(kSaveAfterBytes, size_bytes_ / 32);
   const uint64_t bytes = store_.bytes_since_save();
   if (now >= save_at_) return true;
@@ -211,7 +210,7 @@ Engine::Space CommitThread::MeasureSpace() {
 
 // Refuses writes before the disk is really full, and takes them again when there is space.
 void CommitThread::WatchDisk() {
-  const absl::Time now = SteadyNow();
+  const Instant now = SteadyInstant();
   watch_at_ = now + kWatchEvery;
   bytes_since_watch_ = 0;
   const Engine::Space space = MeasureSpace();
@@ -237,7 +236,7 @@ void CommitThread::WatchDisk() {
 
 // Slowing down has not helped for a while. It lasts until the backlog has clearly shrunk, or writes would be
 // refused and taken by turns.
-bool CommitThread::IsOverloaded(absl::Time now) {
+bool CommitThread::IsOverloaded(Instant now) {
   const bool was = overloaded_since_ && now >= *overloaded_since_ + kWatchEvery;
   if (store_.engine().WriteBacklog().pressure < (was ? kPressureToResume : 1)) {
     overloaded_since_.reset();

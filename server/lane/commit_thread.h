@@ -11,7 +11,6 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
-#include <absl/time/time.h>
 #include <atomic>
 #include <functional>
 #include <map>
@@ -35,9 +34,9 @@ class CommitThread : public Disk {
  public:
   struct Options {
     Durability durability = Durability::kDisk;
-    std::string path;                               // of the store: its file system's free space is watched
-    uint64_t disk_reserve_bytes = 0;                // as DiskFacts::reserve_setting
-    std::function<void(absl::Duration)> took = {};  // is told how long each batch took
+    std::string path;                         // of the store: its file system's free space is watched
+    uint64_t disk_reserve_bytes = 0;          // as DiskFacts::reserve_setting
+    std::function<void(Duration)> took = {};  // is told how long each batch took
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
@@ -122,9 +121,9 @@ class CommitThread : public Disk {
   void Background();
   void CommitNow(Batch batch);
   void Pace(uint64_t bytes);
-  bool ShouldSaveSums(absl::Time now) const;
+  bool ShouldSaveSums(Instant now) const;
   void WatchDisk();
-  bool IsOverloaded(absl::Time now);
+  bool IsOverloaded(Instant now);
   void SetHealth(StoreHealth health);
 
   Store& store_;
@@ -147,19 +146,19 @@ class CommitThread : public Disk {
   std::string last_compared_ ABSL_GUARDED_BY(health_mutex_);
   size_t rows_since_step_ = 0;  // of counting
   bool recounting_ = true;
-  absl::Time save_at_;
-  absl::Time watch_at_;
-  absl::Time low_until_ = absl::InfinitePast();
-  absl::Time written_at_;  // when rows last were
+  Instant save_at_;
+  Instant watch_at_;
+  Instant low_until_;
+  Instant written_at_;  // when rows last were
   uint64_t bytes_since_watch_ = 0;
   bool hints_yield_ ABSL_GUARDED_BY(health_mutex_) = false;  // as last told to the lane
   bool failed_ = false;  // a batch has, and the engine has not resumed since
   double pressure_ = 0;  // as in Engine::Backlog
-  absl::Time pressure_due_;
-  std::optional<absl::Time> overloaded_since_;
+  Instant pressure_due_;
+  std::optional<Instant> overloaded_since_;
   struct {
     absl::Status status;
-    absl::Time until;
+    Instant until;
   } shortage_;  // the last time that less than the reserve was free
   std::thread thread_;
 };

@@ -10,12 +10,12 @@
 namespace gyre {
 namespace {
 
-constexpr absl::Duration kPersistAgain = absl::Milliseconds(200);
+constexpr Duration kPersistAgain = Millis(200);
 
 ClusterState::Heard HeardOf(const Membership& membership) {
   ClusterState::Heard heard;
   for (const auto& [node, info] : membership.known()) {
-    if (const std::optional<Micros> at = membership.last_heard(node)) heard[node] = *at;
+    if (const std::optional<Instant> at = membership.last_heard(node)) heard[node] = *at;
   }
   return heard;
 }
@@ -47,7 +47,7 @@ void ControlThread::Receive(control::Message message) {
   routine ? inbox_.PushQuietly(std::move(message)) : inbox_.Push(std::move(message));
 }
 
-void ControlThread::Change(LayoutChange::What what, Micros timeout, Done done) {
+void ControlThread::Change(LayoutChange::What what, Duration timeout, Done done) {
   LayoutChange change;
   change.until_known = MustWaitUntilKnown(what);
   change.what = std::move(what);
@@ -72,8 +72,8 @@ void ControlThread::Loop() {
   bool open = true;
   while (open) {
     hooks_.pulse->Beat();
-    const Micros wait = membership_->next_deadline() - clock_.Read().steady;
-    open = TakeInputs(absl::Microseconds(inputs_.empty() ? std::max<int64_t>(wait.value, 0) : 0));
+    const Duration wait = membership_->next_deadline() - clock_.Read().steady;
+    open = TakeInputs(inputs_.empty() ? std::max(wait, Duration()) : Duration());
     while (!inputs_.empty()) {
       Step(clock_.Read(), std::move(inputs_.front()));
       inputs_.pop_front();
@@ -105,7 +105,7 @@ void ControlThread::Loop() {
 }
 
 // Returns false once the inbox is closed.
-bool ControlThread::TakeInputs(absl::Duration timeout) {
+bool ControlThread::TakeInputs(Duration timeout) {
   std::vector<Item> items;
   const bool open = inbox_.Drain(timeout, items);
   for (Item& item : items) inputs_.push_back(std::move(item));
@@ -122,7 +122,7 @@ void ControlThread::AnswerCallers(const absl::Status& disk_error) {
   const absl::Status refusal(
       absl::IsResourceExhausted(disk_error) ? disk_error.code() : absl::StatusCode::kUnavailable,
       why + "; nothing was changed");
-  TakeInputs(absl::ZeroDuration());
+  TakeInputs(Duration());
   for (Item& item : std::exchange(inputs_, {})) {
     if (const auto* change = std::get_if<ChangeWanted>(&item)) {
       change->done(refusal);
@@ -169,7 +169,7 @@ void ControlThread::Persist(const std::vector<MembershipOutbox::Persist>& persis
     }
   }
   const bool decides = !writes.empty();
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   if (!decides && (notes_.empty() || now < notes_at_)) return;
   for (const auto& [key, value] : notes_) add(key, value);
   bool said = false;

@@ -64,7 +64,7 @@ class ControlThread {
   // why not. A change of a keyspace is told as LayoutChange::until_known says. While the disk refuses to
   // store a decision, changes in progress end with UNKNOWN, and new ones with the disk's error.
   using Done = std::function<void(absl::StatusOr<std::shared_ptr<const View>>)>;
-  void Change(LayoutChange::What what, Micros timeout, Done done);
+  void Change(LayoutChange::What what, Duration timeout, Done done);
   // The same for a claim or its release; errors as of StopClaim::Ask. While too many inputs wait, `done` is
   // called at once, with RESOURCE_EXHAUSTED.
   void AskAboutStop(StopRequest request, Done done);
@@ -83,7 +83,7 @@ class ControlThread {
   };
   struct ChangeWanted {
     LayoutChange change;
-    Micros timeout;
+    Duration timeout = {};
     Done done;
   };
   struct StopWanted {
@@ -93,7 +93,7 @@ class ControlThread {
   using Item = std::variant<control::Message, ChangeWanted, StopWanted, LayoutWantedFrom>;
 
   void Loop();
-  bool TakeInputs(absl::Duration timeout);
+  bool TakeInputs(Duration timeout);
   void AnswerCallers(const absl::Status& disk_error);
   void Step(Now now, Item item);
   void Carry(MembershipOutbox& out);
@@ -110,7 +110,7 @@ class ControlThread {
   std::map<uint64_t, Done> waiting_;  // by ticket
   uint64_t next_ticket_ = 1;
   std::map<std::string, std::string> notes_;  // what is no decision and not durable yet, by key
-  Micros notes_at_;                           // when that is tried again
+  Instant notes_at_;                          // when that is tried again
   StopFlag stopping_;
   std::thread thread_;
 };

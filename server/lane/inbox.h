@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/base/time.h"
+
 namespace gyre {
 
 template <typename T>
@@ -48,12 +50,12 @@ class Inbox {
 
   // Appends everything that waits to `out`; waits for something for up to `timeout`. False once the inbox is
   // closed.
-  bool Drain(absl::Duration timeout, std::vector<T>& out) {
+  bool Drain(Duration timeout, std::vector<T>& out) {
     absl::MutexLock lock(&mutex_);
     const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       return closed_ || items_.size() > quiet_;
     };
-    if (!ready()) mutex_.AwaitWithTimeout(absl::Condition(&ready), timeout);
+    if (!ready()) mutex_.AwaitWithTimeout(absl::Condition(&ready), absl::FromChrono(timeout));
     Take(out);
     return !closed_;
   }

@@ -136,7 +136,7 @@ void Lane::ReadRows(Now now) {
 void Lane::ReadPages(Now now) {
   // Else a backlog would be read for callers that have given up, while their retries add to it.
   const auto overdue = [&](const PageRequest& request) {
-    return request.arrived != Micros{} && now.steady - request.arrived > kPageWaitMax;
+    return request.arrived != Instant() && now.steady - request.arrived > kPageWaitMax;
   };
   for (Pages* const pages : {&clients_pages_, &other_pages_}) {
     // A rebalance would take UNAVAILABLE for a node that fills, and turn to another.
@@ -247,15 +247,16 @@ void Lane::Publish(Now now) {
   numbers_.clock_offset_ms = node_.cluster_clock().offset_ms();
   numbers_.clock_is_off = node_.cluster_clock().is_off();
   numbers_.clock_is_checked = node_.clock().checked();
-  const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter, uint64_t tolerance_ms) {
-    return MillisOfCounter(counter) > time_ms + tolerance_ms ? MillisOfCounter(counter) - time_ms : 0;
+  const auto ahead = [time_ms = node_.TimeMs(now)](Timestamp counter, uint64_t tolerance_ms) {
+    return counter.millis() > time_ms + tolerance_ms ? counter.millis() - time_ms : 0;
   };
-  const uint64_t cut = node_.replica().watermarks().timestamp_floor();
+  const Timestamp cut = node_.replica().watermarks().write_bound();
   numbers_.cut_ahead_ms = ahead(cut, 2 * node_.clock().drift_ms);
   numbers_.timestamps_ahead_ms = ahead(std::max(cut, node_.replica().clock().newest()), 60'000);
-  numbers_.time_of_day_offset_ms = static_cast<int64_t>(node_.TimeMs(now)) - now.steady.value / 1000;
+  numbers_.time_of_day_offset_ms =
+      static_cast<int64_t>(node_.TimeMs(now)) - WholeMillis(now.steady.time_since_epoch());
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
-  numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().gc_watermark);
+  numbers_.stable_cut_ms = node_.replica().cuts().gc_watermark.millis();
   numbers_.cut_is_suspended = node_.cut_is_suspended();
   numbers_.steps = node_.steps();
   CountMoves(now);

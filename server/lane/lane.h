@@ -31,7 +31,7 @@ class Lane {
   // So many pages are read for clients at a time, and so many for repair and rebalancing.
   static constexpr size_t kClientsPagesMax = 32;
   static constexpr size_t kOtherPagesMax = 8;
-  static constexpr Micros kPageWaitMax =
+  static constexpr Duration kPageWaitMax =
       Seconds(2);  // for a place among those; then a peer's page is refused
   // So many inputs at a time are brought near: more would push each other out of the processor's cache again.
   static constexpr size_t kExpected = 64;
@@ -43,7 +43,7 @@ class Lane {
   void Turn(std::vector<Input>& inputs);
 
   // When the next turn is due even without inputs.
-  std::optional<Micros> next_deadline() const { return rows_.empty() ? node_.next_deadline() : Micros{0}; }
+  std::optional<Instant> next_deadline() const { return rows_.empty() ? node_.next_deadline() : Instant(); }
   // Nothing is under way: no call, no read, no commit.
   bool idle() const {
     return node_.calls_in_flight() == 0 && rows_.empty() && rows_on_disk_ == 0 && !committing_ &&
@@ -92,7 +92,7 @@ class Lane {
   bool committing_ = false;
   NodeId layout_wanted_from_;
   NodeNumbers numbers_;
-  Micros publish_moves_at_;
+  Instant publish_moves_at_;
 };
 
 }  // namespace gyre

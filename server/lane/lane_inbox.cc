@@ -1,30 +1,32 @@
 // Hands the turn back and forth between a lane's thread and those that bring its inputs.
 #include "server/lane/lane_inbox.h"
 
+#include <absl/time/time.h>
 #include <algorithm>
 #include <ctime>
 #include <iterator>
 #include <utility>
 
-#include "storage/time/steady_now.h"
-
 namespace gyre {
 namespace {
+
+using std::chrono::nanoseconds;
+using std::chrono::steady_clock;
 
 // Suppose that 300 peers each send single messages. Every turn is small, but one poller would take them all,
 // and limit the node while the lane's core idles.
 bool ThisThreadIsSaturated() {
-  constexpr absl::Duration kMeasureEvery = absl::Milliseconds(20);  // a measurement is a system call
+  constexpr Duration kMeasureEvery = Millis(20);  // a measurement is a system call
   constexpr double kShareOfCoreMax = 0.75;
   thread_local struct {
-    absl::Time at = absl::InfinitePast();
-    absl::Duration used;
+    steady_clock::time_point at;
+    nanoseconds used = {};
     bool saturated = false;
   } last;
-  if (const absl::Time now = SteadyNow(); now - last.at >= kMeasureEvery) {
+  if (const steady_clock::time_point now = steady_clock::now(); now - last.at >= kMeasureEvery) {
     timespec time = {};
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    const absl::Duration used = absl::DurationFromTimespec(time);
+    const nanoseconds used = Seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
     last = {now, used, used - last.used > kShareOfCoreMax * (now - last.at)};
   }
   return last.saturated;
@@ -69,26 +71,26 @@ void LaneInbox::TakeTurnAndReturnIt() {
     MoveInputsTo(inputs);
   }
   const NextTurn next = lender->TakeBorrowedTurn(inputs);
-  const absl::Time now = SteadyNow();
+  const steady_clock::time_point now = steady_clock::now();
   const absl::MutexLock lock(&mutex_);
   borrowed_ = false;
-  borrowed_time_ += now - std::exchange(turn_begun_, absl::InfiniteFuture());
+  borrowed_time_ += now - std::exchange(turn_begun_, std::nullopt).value_or(now);
   // One deadline is a few microseconds earlier or later each time that it is converted.
-  constexpr absl::Duration kSameDeadline = absl::Microseconds(100);
+  constexpr Duration kSameDeadline(100);
   if (now + next.within < wake_at_ - kSameDeadline) wake_at_ = now + next.within;
   if (!next.may_be_borrowed) lender_ = nullptr;
 }
 
-bool LaneInbox::Drain(absl::Duration timeout, std::vector<Input>& out, Lender* lender) {
+bool LaneInbox::Drain(Duration timeout, std::vector<Input>& out, Lender* lender) {
   const absl::MutexLock lock(&mutex_);
-  turn_begun_ = absl::InfiniteFuture();
+  turn_begun_.reset();
   lender_ = lender;
-  wake_at_ = SteadyNow() + timeout;
-  while (!NeedsItsThread() && SteadyNow() < wake_at_) {
+  wake_at_ = steady_clock::now() + timeout;
+  while (!NeedsItsThread() && steady_clock::now() < wake_at_) {
     const auto changed = [this, planned = wake_at_]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
       return NeedsItsThread() || wake_at_ < planned;
     };
-    mutex_.AwaitWithTimeout(absl::Condition(&changed), wake_at_ - SteadyNow());
+    mutex_.AwaitWithTimeout(absl::Condition(&changed), absl::FromChrono(wake_at_ - steady_clock::now()));
   }
   lender_ = nullptr;
   // If a borrowed turn hangs, the lane's thread stops here, and the watchdog reports it.
@@ -102,14 +104,14 @@ void LaneInbox::Close() {
   closed_ = true;
 }
 
-void LaneInbox::DrainLate(absl::Duration timeout, std::vector<Input>& out) {
+void LaneInbox::DrainLate(Duration timeout, std::vector<Input>& out) {
   const absl::MutexLock lock(&mutex_);
-  mutex_.AwaitWithTimeout(absl::Condition(this, &LaneInbox::HasInputs), timeout);
+  mutex_.AwaitWithTimeout(absl::Condition(this, &LaneInbox::HasInputs), absl::FromChrono(timeout));
   MoveInputsTo(out);
 }
 
 void LaneInbox::MoveInputsTo(std::vector<Input>& out) {
-  turn_begun_ = SteadyNow();
+  turn_begun_ = steady_clock::now();
   if (out.empty()) return out.swap(inputs_);
   std::ranges::move(inputs_, std::back_inserter(out));
   inputs_.clear();
@@ -120,12 +122,12 @@ size_t LaneInbox::size() const {
   return inputs_.size();
 }
 
-absl::Duration LaneInbox::turn_age() const {
+nanoseconds LaneInbox::turn_age() const {
   const absl::MutexLock lock(&mutex_);
-  return std::max(SteadyNow() - turn_begun_, absl::ZeroDuration());
+  return turn_begun_ ? steady_clock::now() - *turn_begun_ : nanoseconds();
 }
 
-absl::Duration LaneInbox::borrowed_time() const {
+nanoseconds LaneInbox::borrowed_time() const {
   const absl::MutexLock lock(&mutex_);
   return borrowed_time_;
 }

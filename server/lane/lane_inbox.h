@@ -6,8 +6,9 @@
 #pragma once
 
 #include <absl/synchronization/mutex.h>
-#include <absl/time/time.h>
+#include <chrono>
 #include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "server/core/message/message.h"
@@ -23,7 +24,7 @@ class LaneInbox {
   static constexpr size_t kBorrowedBytesMax = 16 << 10;
 
   struct NextTurn {
-    absl::Duration within;  // it is due then, even without inputs
+    Duration within = {};  // it is due then, even without inputs
     bool may_be_borrowed = false;
   };
   class Lender {
@@ -58,17 +59,17 @@ class LaneInbox {
 
   // Appends all that waits to `out`. Waits for an input for up to `timeout`, or until a borrowed turn's next
   // one is due. Turns are borrowed only during this call, and only with a `lender`. False after Close.
-  bool Drain(absl::Duration timeout, std::vector<Input>& out, Lender* lender = nullptr);
+  bool Drain(Duration timeout, std::vector<Input>& out, Lender* lender = nullptr);
   // From now on nobody borrows, and Drain waits only for a borrowed turn to end. Later inputs are still kept.
   void Close();
   // Waits for those later inputs.
-  void DrainLate(absl::Duration timeout, std::vector<Input>& out);
+  void DrainLate(Duration timeout, std::vector<Input>& out);
 
   size_t size() const;
   // How long the current turn has lasted; zero between turns.
-  absl::Duration turn_age() const;
+  std::chrono::nanoseconds turn_age() const;
   // The elapsed time of all borrowed turns. Their processor time would cost two system calls each.
-  absl::Duration borrowed_time() const;
+  std::chrono::nanoseconds borrowed_time() const;
 
  private:
   void TakeTurnAndReturnIt();
@@ -83,10 +84,10 @@ class LaneInbox {
   std::vector<Input> inputs_ ABSL_GUARDED_BY(mutex_);
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool borrowed_ ABSL_GUARDED_BY(mutex_) = false;
-  Lender* lender_ ABSL_GUARDED_BY(mutex_) = nullptr;  // null: no borrowed turn may begin
-  absl::Time wake_at_ ABSL_GUARDED_BY(mutex_);        // by SteadyNow; only falls during a Drain
-  absl::Time turn_begun_ ABSL_GUARDED_BY(mutex_) = absl::InfiniteFuture();
-  absl::Duration borrowed_time_ ABSL_GUARDED_BY(mutex_);
+  Lender* lender_ ABSL_GUARDED_BY(mutex_) = nullptr;                       // null: no borrowed turn may begin
+  std::chrono::steady_clock::time_point wake_at_ ABSL_GUARDED_BY(mutex_);  // only falls during a Drain
+  std::optional<std::chrono::steady_clock::time_point> turn_begun_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::nanoseconds borrowed_time_ ABSL_GUARDED_BY(mutex_) = {};
 };
 
 }  // namespace gyre

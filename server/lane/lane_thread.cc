@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "server/lane/lane.h"
+#include "server/lane/machine_clock.h"
 #include "server/lane/thread_name.h"
-#include "storage/time/steady_now.h"
 
 namespace gyre {
 
@@ -30,13 +30,13 @@ void LaneThread::Loop() {
   NameThisThread("lane");
   std::vector<Input> inputs;
   pulse_->Beat();
-  LaneInbox::NextTurn next = {.within = lane_->next_deadline() ? absl::ZeroDuration() : kIdle};
+  LaneInbox::NextTurn next = {.within = lane_->next_deadline() ? Duration() : kIdle};
   while (inbox_.Drain(next.within, inputs, next.may_be_borrowed ? this : nullptr)) next = TakeOwnTurn(inputs);
   inputs.push_back(Drain{});
-  const absl::Time give_up = SteadyNow() + kPatience;
+  const Instant give_up = SteadyInstant() + kPatience;
   next = TakeOwnTurn(inputs);
-  while (!lane_->idle() && SteadyNow() < give_up) {
-    inbox_.DrainLate(std::min(next.within, give_up - SteadyNow()), inputs);
+  while (!lane_->idle() && SteadyInstant() < give_up) {
+    inbox_.DrainLate(std::min(next.within, give_up - SteadyInstant()), inputs);
     next = TakeOwnTurn(inputs);
   }
   pulse_->Pause();
@@ -56,18 +56,16 @@ LaneInbox::NextTurn LaneThread::TakeBorrowedTurn(std::vector<Input>& inputs) {
 }
 
 LaneInbox::NextTurn LaneThread::Turn(std::vector<Input>& inputs) {
-  const Micros begun = runtime_.clock.Read().steady;
+  const Instant begun = runtime_.clock.Read().steady;
   const size_t count = inputs.size();
   lane_->Turn(inputs);
   const bool small =
       count <= LaneInbox::kBorrowedInputsMax && lane_->node().calls_in_flight() <= kCallsOfSmallTurnMax;
   small_turns_ = small ? small_turns_ + 1 : 0;
 
-  const std::optional<Micros> due = lane_->next_deadline();
+  const std::optional<Instant> due = lane_->next_deadline();
   if (due && *due <= begun) return {};  // the turn has left work undone
-  const absl::Duration within =
-      due ? absl::Microseconds((std::max(*due, timer_paused_until_) - runtime_.clock.Read().steady).value)
-          : kIdle;
+  const Duration within = due ? std::max(*due, timer_paused_until_) - runtime_.clock.Read().steady : kIdle;
   return {.within = std::min(within, kIdle),
           .may_be_borrowed = small_turns_ >= kSmallTurnsToLend && !runtime_.network.HasBacklog()};
 }

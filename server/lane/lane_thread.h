@@ -2,7 +2,6 @@
 // lends the turn to the threads that bring inputs (lane_inbox.h).
 #pragma once
 
-#include <absl/time/time.h>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -31,12 +30,11 @@ class LaneThread final : LaneInbox::Lender {
   std::optional<ActorState> Join();
 
  private:
-  static constexpr absl::Duration kIdle =
-      absl::Milliseconds(200);  // how long a turn may wait without a deadline
-  static constexpr absl::Duration kPatience = absl::Seconds(5);
+  static constexpr Duration kIdle = Millis(200);  // how long a turn may wait without a deadline
+  static constexpr Duration kPatience = Seconds(5);
   // Each get leaves a deadline for its hedge, which would wake this thread once for each call. So while turns
   // are borrowed, deadlines wake it at most this often. Borrowed turns serve the deadlines in between.
-  static constexpr Micros kTimerPause = Millis(1);
+  static constexpr Duration kTimerPause = Millis(1);
   // Under load some turns are small by chance, and borrowing them would split batches. So the turn is lent
   // only after this many small ones in a row.
   static constexpr uint64_t kSmallTurnsToLend = 16;
@@ -56,7 +54,7 @@ class LaneThread final : LaneInbox::Lender {
   const std::unique_ptr<Lane> lane_;
   uint64_t small_turns_ = 0;   // in a row
   bool was_borrowed_ = false;  // since this thread's last turn
-  Micros timer_paused_until_;
+  Instant timer_paused_until_;
 
   std::thread thread_;
 };

@@ -8,6 +8,11 @@
 
 namespace gyre {
 
+// Cheaper than MachineClock::Read, which reads three clocks.
+inline Instant SteadyInstant() {
+  return std::chrono::time_point_cast<Duration>(std::chrono::steady_clock::now());
+}
+
 class MachineClock : public Clock {
  public:
   Now Read() override {
@@ -17,7 +22,7 @@ class MachineClock : public Clock {
     clock_gettime(CLOCK_BOOTTIME, &boot);
     const auto slept = std::chrono::seconds(boot.tv_sec) + std::chrono::nanoseconds(boot.tv_nsec) - steady;
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
-    return {.steady = {duration_cast<std::chrono::microseconds>(steady).count()},
+    return {.steady = Instant(duration_cast<Duration>(steady)),
             .wall_ms = static_cast<uint64_t>(duration_cast<std::chrono::milliseconds>(wall).count()),
             .slept_ms = duration_cast<std::chrono::milliseconds>(slept).count()};
   }

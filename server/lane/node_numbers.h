@@ -116,7 +116,8 @@ class LaneStats {
   uint64_t TimeOfDayMs(Now now) const {
     const absl::MutexLock lock(&mutex_);
     const std::optional<int64_t> offset_ms = numbers_.time_of_day_offset_ms;
-    return offset_ms ? static_cast<uint64_t>(now.steady.value / 1000 + *offset_ms) : now.wall_ms;
+    return offset_ms ? static_cast<uint64_t>(WholeMillis(now.steady.time_since_epoch()) + *offset_ms)
+                     : now.wall_ms;
   }
   void Publish(const NodeNumbers& numbers) {
     const absl::MutexLock lock(&mutex_);

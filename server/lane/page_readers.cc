@@ -59,7 +59,7 @@ void PageReaders::ReadNext(Queue<Request>& queue, Read read) {
 
 bool PageReaders::Answer(PageRequest request) {
   const int64_t sleeps = SleepsOfThisThread();
-  const Micros begun = clock_.Read().steady;
+  const Instant begun = clock_.Read().steady;
   peer::FetchPageReply page = PageOf(store_.engine(), request.page);
   // A thread also sleeps briefly for a lock, and a read is also slow when its thread loses the processor.
   const bool waited = clock_.Read().steady - begun > ReadPace::kQuickRead && SleepsOfThisThread() > sleeps;

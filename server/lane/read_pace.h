@@ -13,7 +13,7 @@ namespace gyre {
 class ReadPace {
  public:
   static constexpr size_t kBatchRowsMax = 16;
-  static constexpr Micros kQuickRead = {50};  // A quicker one has not waited for a device.
+  static constexpr Duration kQuickRead{50};  // A quicker one has not waited for a device.
 
   // One batch: `waits` of its `file_reads` had to wait.
   void Count(size_t file_reads, size_t waits) {

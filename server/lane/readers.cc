@@ -23,7 +23,7 @@ Readers::Readers(Store& store, Clock& clock, LaneInbox& lane, size_t cores)
       pages_(store, clock, lane) {}
 
 void Readers::ReadRows(std::vector<std::string> row_keys) {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   const absl::MutexLock lock(&mutex_);
   RefuseOverdue(now);
   for (std::string& row_key : row_keys) rows_.push_back({std::move(row_key), now});
@@ -49,7 +49,7 @@ void Readers::Stop() {
 }
 
 // Only when more is asked for: a queue that does not grow is worked off, also after a pause of the process.
-void Readers::RefuseOverdue(Micros now) {
+void Readers::RefuseOverdue(Instant now) {
   for (; !rows_.empty() && now - rows_.front().since > kWaitMax; rows_.pop_front()) {
     refused_.fetch_add(1, std::memory_order_relaxed);
     lane_.Push(RowRead{
@@ -100,11 +100,11 @@ void Readers::RowLoop() {
 Readers::Tally Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers) {
   answers.reserve(batch.size());
   Tally tally;
-  Micros now = clock_.Read().steady;
+  Instant now = clock_.Read().steady;
   for (; !batch.empty() && tally.bytes < kBatchBytesMax; batch.pop_front()) {
     const auto blocks = answers.empty() ? Engine::Blocks::kKeep : Engine::Blocks::kForget;
     Store::FetchedRow row = store_.FetchRow(batch.front().row_key, blocks);
-    const Micros begun = std::exchange(now, clock_.Read().steady);
+    const Instant begun = std::exchange(now, clock_.Read().steady);
     tally.bytes += BytesRead(row.record);
     if (row.from_file) ++tally.file_reads;
     if (row.from_file && now - begun > ReadPace::kQuickRead) ++tally.slow_reads;

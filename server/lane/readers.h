@@ -39,7 +39,7 @@ class Readers {
   static constexpr int64_t kUntakenBytesMax = 16 << 20;
   // A row that has waited so long for a thread is answered with UNAVAILABLE. That bounds the queue, and the
   // disk does not work for callers that have given up.
-  static constexpr Micros kWaitMax = Seconds(1);
+  static constexpr Duration kWaitMax = Seconds(1);
 
   // All three must outlive this. Answers go to `lane`.
   Readers(Store& store, Clock& clock, LaneInbox& lane, size_t cores = 2);
@@ -62,7 +62,7 @@ class Readers {
  private:
   struct Wanted {
     std::string row_key;
-    Micros since;
+    Instant since;
   };
   struct Tally {
     size_t bytes = 0;
@@ -74,7 +74,7 @@ class Readers {
   size_t RowThreadsMax() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void PublishPace() ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   bool HasRowsToRead() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
-  void RefuseOverdue(Micros now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void RefuseOverdue(Instant now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Tally ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers);
 
   Store& store_;

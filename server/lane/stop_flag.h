@@ -4,6 +4,8 @@
 #include <absl/synchronization/notification.h>
 #include <mutex>
 
+#include "server/core/base/time.h"
+
 namespace gyre {
 
 class StopFlag {
@@ -13,7 +15,7 @@ class StopFlag {
   }
   explicit operator bool() const { return set_.HasBeenNotified(); }
   // Returns early when it is set.
-  void WaitFor(absl::Duration patience) const { set_.WaitForNotificationWithTimeout(patience); }
+  void WaitFor(Duration patience) const { set_.WaitForNotificationWithTimeout(absl::FromChrono(patience)); }
 
  private:
   std::once_flag once_;

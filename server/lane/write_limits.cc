@@ -36,12 +36,14 @@ StoreHealth HealthOfOverload(const std::string& path) {
           StoreHealth::Takes::kDeletes};
 }
 
-absl::Duration PauseBefore(uint64_t bytes, double pressure) {
+Duration PauseBefore(uint64_t bytes, double pressure) {
   constexpr double kFastest = 64 << 20;
   constexpr double kSlowest = 1 << 20;
-  if (pressure <= 0) return absl::ZeroDuration();
+  if (pressure <= 0) return Duration();
   const double bytes_per_second = kFastest * std::pow(kSlowest / kFastest, std::min(pressure, 1.0));
-  return std::min(absl::Seconds(static_cast<double>(bytes) / bytes_per_second), absl::Milliseconds(250));
+  return std::min(std::chrono::round<Duration>(
+                      std::chrono::duration<double>(static_cast<double>(bytes) / bytes_per_second)),
+                  Millis(250));
 }
 
 }  // namespace gyre

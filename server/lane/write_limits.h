@@ -2,7 +2,6 @@
 // functions.
 #pragma once
 
-#include <absl/time/time.h>
 #include <cstdint>
 #include <string>
 
@@ -24,6 +23,6 @@ StoreHealth HealthOfOverload(const std::string& path);
 // How long a batch of so many bytes waits before it is written: as at 64 MiB/s when `pressure` is just above
 // 0, and as at 1 MiB/s when it is 1. But never more than a quarter of a second, so writers who fill whole
 // batches of 4 MiB still get 16 MiB/s.
-absl::Duration PauseBefore(uint64_t bytes, double pressure);
+Duration PauseBefore(uint64_t bytes, double pressure);
 
 }  // namespace gyre

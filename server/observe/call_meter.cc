@@ -46,12 +46,12 @@ Metrics::Samples CallMeter::ByKeyspace(const Layouts& layouts) {
   return samples;
 }
 
-void CallMeter::Note(std::span<const Outbox::Reply> replies, Micros now) {
+void CallMeter::Note(std::span<const Outbox::Reply> replies, Instant now) {
   for (const Outbox::Reply& reply : replies) {
     if (!reply.operation) continue;
     Requests(*reply.operation, reply.result.status.code(), reply.quorum).Add();
     const auto operation = static_cast<size_t>(*reply.operation);
-    const double seconds = static_cast<double>((now - reply.arrived).value) / 1e6;
+    const double seconds = FractionalSeconds(now - reply.arrived);
     seconds_[operation]->Observe(seconds);
     if (reply.result.status.ok()) successful_seconds_[operation]->Observe(seconds);
     const auto* const got = std::get_if<GetResult>(&reply.result.result);

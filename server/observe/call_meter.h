@@ -22,7 +22,7 @@ class CallMeter {
   CallMeter(Metrics& metrics, const ClusterState& state);
 
   // `now`: of the clock by which calls arrive.
-  void Note(std::span<const Outbox::Reply> replies, Micros now);
+  void Note(std::span<const Outbox::Reply> replies, Instant now);
 
  private:
   static constexpr size_t kCodes = 17;   // of absl::StatusCode

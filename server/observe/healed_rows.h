@@ -17,7 +17,7 @@ class HealedRows {
   explicit HealedRows(StoreDamage& damage) : damage_(damage) {}
 
   // `healed`: NodeNumbers::rows_healed. Logs at most one line a minute.
-  void Look(uint64_t healed, Micros now) {
+  void Look(uint64_t healed, Instant now) {
     damage_.Healed(healed - std::exchange(counted_, healed));
     if (healed == logged_ || now < log_at_) return;
     log_at_ = now + Seconds(60);
@@ -31,7 +31,7 @@ class HealedRows {
   StoreDamage& damage_;
   uint64_t counted_ = 0;
   uint64_t logged_ = 0;
-  Micros log_at_;
+  Instant log_at_;
 };
 
 }  // namespace gyre

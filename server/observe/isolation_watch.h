@@ -13,13 +13,13 @@ namespace gyre {
 class IsolationWatch {
  public:
   // Links that break together are usually back sooner.
-  static constexpr Micros kPatience = Seconds(5);
+  static constexpr Duration kPatience = Seconds(5);
   // With two members, the failure of one would take both out of service.
   static constexpr size_t kMembersMin = 3;
 
   // To be called about twice a second. `members` includes this node. Returns UNAVAILABLE if the node has
   // reached no other member for kPatience, or none since its start.
-  absl::Status Look(Micros now, size_t members, bool reaches_a_member) {
+  absl::Status Look(Instant now, size_t members, bool reaches_a_member) {
     if (reaches_a_member || members < kMembersMin) connected_at_ = now;
     if (connected_at_ && now - *connected_at_ < kPatience) return absl::OkStatus();
     return absl::UnavailableError(
@@ -27,7 +27,7 @@ class IsolationWatch {
   }
 
  private:
-  std::optional<Micros> connected_at_;
+  std::optional<Instant> connected_at_;
 };
 
 }  // namespace gyre

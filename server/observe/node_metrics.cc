@@ -108,7 +108,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_isolated_since_start_seconds",
         "Uptime of a node that has not yet reached any other member; otherwise 0.",
-        [&links = parts.links] { return links.IsolatedSinceStart().value / Seconds(1).value; });
+        [&links = parts.links] { return links.IsolatedSinceStart() / Seconds(1); });
   gauge("gyre_membership_unconfirmed",
         "1 from startup until this node has confirmed that it belongs to a cluster. Meanwhile it refuses "
         "calls.",
@@ -350,7 +350,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
       [times = ThreadTimes(), &inbox = parts.inbox]() mutable {
         Metrics::Samples samples;
         for (const auto& [thread, seconds] : times.Read()) {
-          const double borrowed = thread == "lane" ? absl::ToDoubleSeconds(inbox.borrowed_time()) : 0;
+          const double borrowed = thread == "lane" ? FractionalSeconds(inbox.borrowed_time()) : 0;
           samples.push_back({{{"thread", thread}}, seconds + borrowed});
         }
         return samples;
@@ -358,7 +358,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_lane_borrowed_seconds_total",
         "Time for which gRPC's threads or the commit thread ran the event loop (lane). On an idle node, that "
         "is faster than waking the loop's thread.",
-        [&inbox = parts.inbox] { return absl::ToDoubleSeconds(inbox.borrowed_time()); });
+        [&inbox = parts.inbox] { return FractionalSeconds(inbox.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });
   if (parts.certificate != nullptr) {

@@ -40,7 +40,7 @@ PartitionWatch::PartitionWatch(Metrics& metrics) {
 }
 
 void PartitionWatch::Look(const View& view, std::span<const LargePartition> largest, HotKeys& calls,
-                          Micros now) {
+                          Instant now) {
   if (now - window_begun_ >= kHotWindow) FindHot(calls, now);
   std::map<Name, v1::PartitionStats> partitions;
   for (const auto& [name, rate] : hot_) partitions[name].set_calls_per_second(rate);
@@ -74,8 +74,8 @@ void PartitionWatch::Look(const View& view, std::span<const LargePartition> larg
   partitions_ = std::move(partitions);
 }
 
-void PartitionWatch::FindHot(HotKeys& calls, Micros now) {
-  const double seconds = static_cast<double>((now - std::exchange(window_begun_, now)).value) / 1e6;
+void PartitionWatch::FindHot(HotKeys& calls, Instant now) {
+  const double seconds = FractionalSeconds(now - std::exchange(window_begun_, now));
   const HotKeys::Report report = calls.Look();
   calls.Forget();
   hot_.clear();
@@ -87,7 +87,7 @@ void PartitionWatch::FindHot(HotKeys& calls, Micros now) {
 }
 
 // Again only after an hour in which it did not hold.
-void PartitionWatch::WarnOnce(const v1::PartitionStats& partition, const std::string& sentence, Micros now) {
+void PartitionWatch::WarnOnce(const v1::PartitionStats& partition, const std::string& sentence, Instant now) {
   constexpr size_t kWarnedMax = 1024;
   if (warned_.size() == kWarnedMax ||
       !warned_.insert_or_assign({{partition.keyspace(), partition.name()}, sentence}, now).second)

@@ -23,23 +23,23 @@ class PartitionWatch {
   // Hot is one that gets so many calls a second, and such a share of all that this node gets, for so long.
   static constexpr double kHotCalls = 1000;
   static constexpr double kHotShare = 0.25;
-  static constexpr Micros kHotWindow = Seconds(5);
+  static constexpr Duration kHotWindow = Seconds(5);
 
   explicit PartitionWatch(Metrics& metrics);
 
   // To be called about twice a second. Takes what `calls` has counted.
-  void Look(const View& view, std::span<const LargePartition> largest, HotKeys& calls, Micros now);
+  void Look(const View& view, std::span<const LargePartition> largest, HotKeys& calls, Instant now);
   void Tell(v1::NodeStatsReply& reply) const;
 
  private:
   using Name = std::pair<std::string, std::string>;  // keyspace, partition
 
-  void FindHot(HotKeys& calls, Micros now);
-  void WarnOnce(const v1::PartitionStats& partition, const std::string& sentence, Micros now);
+  void FindHot(HotKeys& calls, Instant now);
+  void WarnOnce(const v1::PartitionStats& partition, const std::string& sentence, Instant now);
 
-  Micros window_begun_;
+  Instant window_begun_;
   std::map<Name, double> hot_;
-  std::map<std::pair<Name, std::string>, Micros> warned_;  // of what, and when it last held
+  std::map<std::pair<Name, std::string>, Instant> warned_;  // of what, and when it last held
   mutable absl::Mutex mutex_;
   std::map<Name, v1::PartitionStats> partitions_ ABSL_GUARDED_BY(mutex_);
 };

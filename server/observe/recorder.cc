@@ -38,7 +38,7 @@ constexpr Named kStates[] = {
 };
 
 // Conditions that hold for so long after a counter rose.
-constexpr std::pair<Named, Micros> kEvents[] = {
+constexpr std::pair<Named, Duration> kEvents[] = {
     {{"damage", "gyre_store_damage_total"}, Seconds(3600)},
     {{"healed", "gyre_rows_healed_total"}, Seconds(86400)},
     {{"commit_failures", "gyre_commit_failures_total"}, Seconds(300)},
@@ -112,8 +112,8 @@ void Recorder::Look(const Metrics& metrics, Now now) {
   }
 }
 
-void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
-  const double seconds = static_cast<double>(std::max<int64_t>((now.steady - begun).value, 1)) / 1e6;
+void Recorder::AddPoint(const Metrics& metrics, Instant begun, Now now) {
+  const double seconds = FractionalSeconds(std::max(now.steady - begun, Duration(1)));
   History::Point point;
   for (const auto& [series, total] : TotalsOf(metrics)) {
     const double more = total - std::exchange(totals_[series], total);
@@ -128,7 +128,7 @@ void Recorder::AddPoint(const Metrics& metrics, Micros begun, Now now) {
   history_.Append(now.wall_ms - now.wall_ms % History::kStepMs, std::move(point));
 }
 
-void Recorder::Note(const std::string& condition, bool holds, Micros since) {
+void Recorder::Note(const std::string& condition, bool holds, Instant since) {
   const absl::MutexLock lock(&mutex_);
   if (holds) {
     since_.try_emplace(condition, since);
@@ -142,7 +142,7 @@ void Recorder::Tell(const v1::NodeStatsRequest& request, Now now, v1::NodeStatsR
   if (request.has_history_after_ms()) *reply.mutable_history() = history_.Between(request.history_after_ms());
   for (const auto& [condition, since] : since_) {
     (*reply.mutable_lasting_ms())[condition] =
-        static_cast<uint64_t>(std::max<int64_t>((now.steady - since).value, 0) / 1000);
+        static_cast<uint64_t>(WholeMillis(std::max(now.steady - since, Duration())));
   }
 }
 

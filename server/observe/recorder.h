@@ -26,20 +26,20 @@ class Recorder {
  private:
   struct Rise {
     double total = 0;
-    std::optional<Micros> at;
+    std::optional<Instant> at;
   };
 
   using Totals = std::map<std::string, double>;  // by series
 
-  void AddPoint(const Metrics& metrics, Micros begun, Now now);
-  void Note(const std::string& condition, bool holds, Micros since);
+  void AddPoint(const Metrics& metrics, Instant begun, Now now);
+  void Note(const std::string& condition, bool holds, Instant since);
 
   std::optional<Now> point_at_;
   Totals totals_;                      // at that moment
   std::map<std::string, Rise> rises_;  // by condition: when its counter last rose
   mutable absl::Mutex mutex_;
   History history_ ABSL_GUARDED_BY(mutex_);
-  std::map<std::string, Micros> since_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Instant> since_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace gyre

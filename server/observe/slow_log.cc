@@ -15,8 +15,6 @@ namespace {
 
 constexpr const char* kWorkNames[] = {"fetch", "store", "page"};
 
-int64_t MillisOf(Micros time) { return time.value / 1000; }
-
 void LogSlow(const SlowCall& call) {
   const char* const operation = kOperationNames[static_cast<int>(call.operation)];
   std::vector<LogField> fields;
@@ -26,21 +24,22 @@ void LogSlow(const SlowCall& call) {
   fields.push_back({"operation", operation});
   fields.push_back({"keyspace", call.keyspace.empty() ? "default" : call.keyspace});
   if (call.token) fields.push_back({"token", ToString(*call.token)});
-  fields.push_back({"took_ms", MillisOf(call.took)});
+  fields.push_back({"took_ms", WholeMillis(call.took)});
   fields.push_back({"code", absl::StatusCodeToString(call.code)});
-  LogWarning("a " + std::string(operation) + " took " + std::to_string(MillisOf(call.took)) + " ms", fields);
+  LogWarning("a " + std::string(operation) + " took " + std::to_string(WholeMillis(call.took)) + " ms",
+             fields);
 }
 
 void LogSlow(const SlowRow& row) {
   const char* const work = kWorkNames[static_cast<int>(row.work)];
   RowKeyParts parts;
   ParseRowKey(row.row_key, parts);  // of a page it may be no row's
-  LogWarning("a replica's part in a call took " + std::to_string(MillisOf(row.took)) + " ms",
+  LogWarning("a replica's part in a call took " + std::to_string(WholeMillis(row.took)) + " ms",
              {{"request", ToString(row.request)},
               {"work", work},
               {"keyspace_id", int64_t{parts.keyspace}},
               {"token", ToString(Token{parts.token})},
-              {"took_ms", MillisOf(row.took)},
+              {"took_ms", WholeMillis(row.took)},
               {"code", absl::StatusCodeToString(row.code)}});
 }
 
@@ -76,7 +75,7 @@ void SlowLog::Loop() {
   NameThisThread("slow-log");
   std::vector<SlowWork> work;
   for (bool open = true; open;) {
-    const absl::Duration soon = left_out_ > 0 ? absl::Seconds(1) : absl::InfiniteDuration();
+    const Duration soon = left_out_ > 0 ? Seconds(1) : Seconds(3600);
     open = waiting_.Drain(soon, work);
     if (work.empty() || !open) SayLeftOut();
     for (const SlowWork& each : std::exchange(work, {})) Write(each);

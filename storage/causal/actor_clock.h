@@ -28,8 +28,8 @@ namespace gyre {
 // What must be durable. Written through storage/format/meta_codec.h.
 struct ActorState {
   uint32_t incarnation = 0;
-  uint64_t leased_counter = 0;  // exclusive: every counter that followed the clock is below it
-  bool clean = false;           // true only between a clean drain and the next start
+  Timestamp leased_counter;  // exclusive: every counter that followed the clock is below it
+  bool clean = false;        // true only between a clean drain and the next start
   bool operator==(const ActorState&) const = default;
 };
 
@@ -50,26 +50,26 @@ class ActorClock {
   // the actor. Nothing may be minted before Persisted(StateToPersist(...)) was called once.
   ActorClock(uint64_t node, std::optional<ActorState> persisted);
 
-  // Mints a dot above `floor` (the highest counter in the record and context it is added to), above all that
+  // Mints a dot above `bound` (the highest counter in the record and context it is added to), above all that
   // its actor minted before, and at or above the wall clock. nullopt: the lease or the new incarnation is
   // not durable yet; persist StateToPersist() and try again.
-  // The second actor mints if `floor` is more than `drift_ms` ahead.
-  // REQUIRES: floor < kCounterMax.
-  std::optional<Dot> Mint(uint64_t wall_ms, uint64_t floor, uint64_t drift_ms);
+  // The second actor mints if `bound` is more than `drift_ms` ahead.
+  // REQUIRES: bound < kTimestampMax.
+  std::optional<Dot> Mint(uint64_t wall_ms, Timestamp bound, uint64_t drift_ms);
   // Retires the actor if its counters or its lease are far ahead of `wall_ms`. The first call after a crash
   // also gives back the unused part of the lease. Mint does both, too.
   void RewindIfAhead(uint64_t wall_ms, uint64_t drift_ms);
 
   // The highest counter that this node has minted or was told of. A restart keeps the first actor's.
-  uint64_t newest() const { return std::max(newest_, last_); }
-  void NoteCounter(uint64_t counter);
+  Timestamp newest() const { return std::max(newest_, last_); }
+  void NoteCounter(Timestamp counter);
 
   // True when StateToPersist() should be made durable: a lease under half of which is left, or a retirement.
   bool NeedsPersist(uint64_t wall_ms) const;
-  // What to make durable now; `floor` and `drift_ms`: those of the mint that waits for it, if one does. Does
+  // What to make durable now; `bound` and `drift_ms`: those of the mint that waits for it, if one does. Does
   // not change the clock; call Persisted with the same value afterwards. Several may be on their way to disk,
   // if Persisted is called in their order.
-  ActorState StateToPersist(uint64_t wall_ms, uint64_t floor = 0, uint64_t drift_ms = 0) const;
+  ActorState StateToPersist(uint64_t wall_ms, Timestamp bound = {}, uint64_t drift_ms = 0) const;
   void Persisted(const ActorState& state);
 
   // The node may lack something this actor minted: the next mint uses a new incarnation, once that is
@@ -84,10 +84,10 @@ class ActorClock {
   Actor actor() const { return {node_, durable_.incarnation}; }
   // The actor for counters in the future. Until one is needed, it is the same as actor().
   Actor second_actor() const { return {node_, durable_.incarnation - (has_second_ ? 1 : 0)}; }
-  uint64_t last_counter() const { return last_; }
+  Timestamp last_counter() const { return last_; }
 
  private:
-  std::optional<Dot> MintAhead(uint64_t floor);
+  std::optional<Dot> MintAhead(Timestamp bound);
 
   uint64_t node_;
   ActorState durable_;  // incarnation and lease that may be used
@@ -97,10 +97,10 @@ class ActorClock {
   bool rewinds_ = false;      // The next incarnation begins at the time of day.
   bool wants_second_ = false;
   bool has_second_ = false;
-  uint64_t last_ = 0;           // the highest counter that followed the clock
-  uint64_t before_rewind_ = 0;  // The highest one that a rewind has left behind. Leases stay above it.
-  uint64_t last_of_second_ = 0;
-  uint64_t newest_ = 0;
+  Timestamp last_;           // the highest counter that followed the clock
+  Timestamp before_rewind_;  // The highest one that a rewind has left behind. Leases stay above it.
+  Timestamp last_of_second_;
+  Timestamp newest_;
 };
 
 }  // namespace gyre

@@ -15,9 +15,9 @@ auto FirstNotBelow(const VersionVector::Entries& entries, const Actor& actor) {
 
 }  // namespace
 
-uint64_t VersionVector::CounterOf(const Actor& actor) const {
+Timestamp VersionVector::CounterOf(const Actor& actor) const {
   const auto it = FirstNotBelow(entries_, actor);
-  return it != entries_.end() && it->actor == actor ? it->counter : 0;
+  return it != entries_.end() && it->actor == actor ? it->counter : Timestamp();
 }
 
 bool VersionVector::Covers(const VersionVector& other) const {
@@ -29,7 +29,7 @@ bool VersionVector::Covers(const VersionVector& other) const {
   return true;
 }
 
-uint64_t VersionVector::Max() const { return Highest().counter; }
+Timestamp VersionVector::Max() const { return Highest().counter; }
 
 Dot VersionVector::Highest() const {
   Dot highest;
@@ -38,7 +38,7 @@ Dot VersionVector::Highest() const {
 }
 
 void VersionVector::Add(const Dot& dot) {
-  assert(dot.counter > 0);
+  assert(!dot.counter.is_zero());
   // Decoding adds in order: no search then.
   if (entries_.empty() || entries_.back().actor < dot.actor) {
     entries_.push_back({dot.actor, dot.counter});
@@ -85,7 +85,7 @@ std::string ToString(const Dot& dot) {
   *end++ = '.';
   end = std::to_chars(end, end + kDigitsMax, dot.actor.incarnation).ptr;
   *end++ = '@';
-  end = std::to_chars(end, end + kDigitsMax, dot.counter).ptr;
+  end = std::to_chars(end, end + kDigitsMax, dot.counter.bits()).ptr;
   return {text, end};
 }
 

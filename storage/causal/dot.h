@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string>
 
+#include "storage/causal/timestamp.h"
+
 namespace gyre {
 
 // Who mints dots: one life of one node. The incarnation rises whenever the node may lack something it minted.
@@ -16,11 +18,10 @@ struct Actor {
   auto operator<=>(const Actor&) const = default;
 };
 
-// The name of one write. The counter is a hybrid logical clock: 48 bits of milliseconds since 1970, 16 of
-// sequence.
+// The name of one write.
 struct Dot {
   Actor actor;
-  uint64_t counter = 0;
+  Timestamp counter;
   // By counter first, so that the order of dots is the order of their clocks; ties by actor.
   friend std::strong_ordering operator<=>(const Dot& a, const Dot& b) {
     if (auto order = a.counter <=> b.counter; order != 0) return order;
@@ -29,18 +30,12 @@ struct Dot {
   bool operator==(const Dot&) const = default;
 };
 
-constexpr int kCounterSequenceBits = 16;
-// Larger counters are refused wherever bytes are read, so that one above any known counter always exists.
-constexpr uint64_t kCounterMax = (uint64_t{1} << 63) - 1;
-constexpr uint64_t CounterOfMillis(uint64_t millis) { return millis << kCounterSequenceBits; }
-constexpr uint64_t MillisOfCounter(uint64_t counter) { return counter >> kCounterSequenceBits; }
-
 // Per actor the highest counter known. An entry claims every dot of that actor up to and including it.
 class VersionVector {
  public:
   struct Entry {
     Actor actor;
-    uint64_t counter = 0;
+    Timestamp counter;
     bool operator==(const Entry&) const = default;
   };
   using Entries = absl::InlinedVector<Entry, 4>;
@@ -48,9 +43,9 @@ class VersionVector {
   bool Covers(const Dot& dot) const { return dot.counter <= CounterOf(dot.actor); }
   bool Covers(const VersionVector& other) const;
   // 0 when the actor is unknown. Counters start at 1.
-  uint64_t CounterOf(const Actor& actor) const;
+  Timestamp CounterOf(const Actor& actor) const;
   // The highest counter of all actors; 0 when empty.
-  uint64_t Max() const;
+  Timestamp Max() const;
   // The entry with the highest counter, ties by actor, as a dot; counter 0 when empty.
   Dot Highest() const;
   bool empty() const { return entries_.empty(); }

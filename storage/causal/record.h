@@ -96,7 +96,7 @@ struct CausalContext {
   VersionVector seen;
   std::optional<NamedWrite> own;
   bool Covers(const Dot& dot) const { return seen.Covers(dot) || (own && dot == own->dot); }
-  uint64_t Max() const { return own ? std::max(seen.Max(), own->dot.counter) : seen.Max(); }
+  Timestamp Max() const { return own ? std::max(seen.Max(), own->dot.counter) : seen.Max(); }
   bool operator==(const CausalContext&) const = default;
 };
 

@@ -5,7 +5,7 @@
 
 namespace gyre {
 
-void DropBelowCut(Record& low, const Record& high, uint64_t cut) {
+void DropBelowCut(Record& low, const Record& high, Timestamp cut) {
   std::erase_if(low.versions, [&](const Version& version) {
     if (version.dot.counter > cut) return false;
     const auto at = std::lower_bound(high.versions.begin(), high.versions.end(), version.dot,
@@ -14,7 +14,7 @@ void DropBelowCut(Record& low, const Record& high, uint64_t cut) {
   });
 }
 
-bool Collect(Record& record, uint64_t cut, uint64_t expired) {
+bool Collect(Record& record, Timestamp cut, Timestamp expired) {
   const size_t versions = std::erase_if(record.versions, [&](const Version& version) {
     return ExpiryCut(version.dot.counter, version.expires_ms) <= std::max(cut, expired);
   });
@@ -25,8 +25,8 @@ bool Collect(Record& record, uint64_t cut, uint64_t expired) {
   return versions > 0 || superseded > 0 || gone;
 }
 
-uint64_t CollectibleFrom(const Record& record) {
-  uint64_t from = record.tombstone() ? record.seen.Max() : kNeverCollectible;
+Timestamp CollectibleFrom(const Record& record) {
+  Timestamp from = record.tombstone() ? record.seen.Max() : kNeverCollectible;
   for (const Version& version : record.versions) {
     from = std::min(from, ExpiryCut(version.dot.counter, version.expires_ms));
   }

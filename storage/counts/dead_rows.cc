@@ -16,7 +16,7 @@ uint64_t DeadFromMs(std::string_view record) {
   const uint64_t expiry = LastExpiryMs(record);
   if (expiry == 0) return 0;
   if (expiry > kNever / 2) return kNever;
-  const uint64_t lifetime = expiry - std::min(expiry, MillisOfCounter(NewestCounter(record)));
+  const uint64_t lifetime = expiry - std::min(expiry, NewestCounter(record).millis());
   const uint64_t grain = std::max<uint64_t>(1024, std::bit_floor(lifetime / 64));
   return (expiry / grain + 1) * grain;
 }

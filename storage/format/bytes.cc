@@ -39,7 +39,7 @@ void ByteWriter::Vector(const VersionVector& vector) {
   for (const VersionVector::Entry& entry : vector.entries()) {
     Fixed64(entry.actor.node);
     Varint(entry.actor.incarnation);
-    Fixed64(entry.counter);
+    Fixed64(entry.counter.bits());
   }
 }
 
@@ -73,9 +73,9 @@ uint64_t ByteReader::LongVarint(uint8_t first) {
   return 0;
 }
 
-uint64_t ByteReader::Counter() {
-  const uint64_t counter = Fixed64();
-  if (counter == 0 || counter > kCounterMax) Fail();
+Timestamp ByteReader::Counter() {
+  const Timestamp counter(Fixed64());
+  if (counter.is_zero() || counter > kTimestampMax) Fail();
   return counter;
 }
 

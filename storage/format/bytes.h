@@ -79,7 +79,7 @@ class ByteReader {
   }
   std::string_view LengthPrefixed() { return Bytes(Varint()); }
   std::string_view Rest() { return Bytes(left()); }
-  uint64_t Counter();  // fails unless it is in [1, kCounterMax]
+  Timestamp Counter();  // fails unless it is in [1, kTimestampMax]
   // A number of items of at least `item_bytes_min` each: fails when so many cannot follow.
   size_t Count(size_t item_bytes_min);
   // Fails unless the entries ascend by actor and no counter is 0.

@@ -24,7 +24,7 @@ void WriteOwn(ByteWriter& out, const NamedWrite& own) {
   const Dot& dot = own.dot;
   out.Fixed64(dot.actor.node);
   out.Varint(dot.actor.incarnation);
-  out.Fixed64(dot.counter);
+  out.Fixed64(dot.counter.bits());
   out.Fixed64(own.write_id.high);
   out.Fixed64(own.write_id.low);
 }

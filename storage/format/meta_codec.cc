@@ -20,7 +20,7 @@ std::string EncodeActorState(const ActorState& state) {
   out.Byte(kActorStateFormat);
   out.Byte(state.clean ? 1 : 0);
   out.Fixed32(state.incarnation);
-  out.Fixed64(state.leased_counter);
+  out.Fixed64(state.leased_counter.bits());
   return out.Finish();
 }
 
@@ -38,7 +38,7 @@ absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes) {
   const uint8_t clean = in.Byte();
   ActorState state;
   state.incarnation = in.Fixed32();
-  state.leased_counter = in.Fixed64();
+  state.leased_counter = Timestamp(in.Fixed64());
   state.clean = clean == 1;
   if (format != kActorStateFormat || clean > 1 || !in.AtEnd()) {
     return absl::DataLossError(
@@ -50,8 +50,8 @@ absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes) {
 std::string EncodeCutMarks(const CutMarks& marks) {
   ByteWriter out(kCutMarksBytes);
   out.Byte(kCutMarksFormat);
-  out.Fixed64(marks.confirmed);
-  out.Fixed64(marks.cut);
+  out.Fixed64(marks.confirmed.bits());
+  out.Fixed64(marks.cut.bits());
   return out.Finish();
 }
 
@@ -67,9 +67,10 @@ absl::StatusOr<CutMarks> DecodeCutMarks(std::string_view bytes) {
                                     ", which a later version wrote; start that version instead.");
   }
   CutMarks marks;
-  marks.confirmed = in.Fixed64();
-  marks.cut = in.Fixed64();
-  if (format != kCutMarksFormat || !in.AtEnd() || marks.cut > kCounterMax || marks.confirmed > kCounterMax) {
+  marks.confirmed = Timestamp(in.Fixed64());
+  marks.cut = Timestamp(in.Fixed64());
+  if (format != kCutMarksFormat || !in.AtEnd() || marks.cut > kTimestampMax ||
+      marks.confirmed > kTimestampMax) {
     return absl::DataLossError(
         "The stored stable cut is malformed; wipe this node's data and let it refill from the others.");
   }

@@ -38,7 +38,7 @@ size_t DotBytes(const VersionVector& seen, const Dot& dot) {
 void WriteDot(ByteWriter& out, const VersionVector& seen, const Dot& dot) {
   assert(seen.Covers(dot));
   out.Varint(ActorIndex(seen, dot.actor));
-  out.Fixed64(dot.counter);
+  out.Fixed64(dot.counter.bits());
 }
 
 void WriteId128(ByteWriter& out, const WriteId& id) {
@@ -66,7 +66,7 @@ size_t EncodedBytes(const Record& record) {
 
 Dot ReadDot(ByteReader& in, const VersionVector& seen) {
   const uint64_t index = in.Varint();
-  const uint64_t counter = in.Counter();
+  const Timestamp counter = in.Counter();
   if (!in.ok() || index >= seen.entries().size() || counter > seen.entries()[index].counter) {
     in.Fail();
     return {};
@@ -158,14 +158,14 @@ absl::StatusOr<Record> Decode(std::string_view bytes, Values values) {
 
 // Of the vector that `in` is at, or of one actor in it, without making the vector: each put asks several
 // times.
-uint64_t HighestCounter(ByteReader& in, const Actor* of = nullptr) {
-  uint64_t highest = 0;
+Timestamp HighestCounter(ByteReader& in, const Actor* of = nullptr) {
+  Timestamp highest;
   for (size_t left = in.Count(kActorEntryBytesMin); left > 0; --left) {
     const Actor actor = {in.Fixed64(), static_cast<uint32_t>(in.Varint())};
-    const uint64_t counter = in.Counter();
+    const Timestamp counter = in.Counter();
     if (of == nullptr || actor == *of) highest = std::max(highest, counter);
   }
-  return in.ok() ? highest : 0;
+  return in.ok() ? highest : Timestamp();
 }
 
 bool ShareVersion(const Record& a, const Record& b) {
@@ -246,9 +246,9 @@ const RecordBytes& EmptyRecord() {
 
 bool IsEmptyRecord(const RecordBytes& record) { return record && *record == *EmptyRecord(); }
 
-uint64_t SeenCounter(std::string_view record, const Actor& actor) {
+Timestamp SeenCounter(std::string_view record, const Actor& actor) {
   ByteReader in(record);
-  if (in.Byte() != kRecordFormat) return 0;
+  if (in.Byte() != kRecordFormat) return Timestamp();
   return HighestCounter(in, &actor);
 }
 
@@ -259,20 +259,20 @@ VersionVector SeenOf(std::string_view record) {
   return in.ok() ? seen : VersionVector();
 }
 
-uint64_t NewestCounter(std::string_view record) {
+Timestamp NewestCounter(std::string_view record) {
   ByteReader in(record);
-  if (in.Byte() != kRecordFormat) return 0;
+  if (in.Byte() != kRecordFormat) return Timestamp();
   return HighestCounter(in);
 }
 
-uint64_t OldestCounter(std::string_view record) {
+Timestamp OldestCounter(std::string_view record) {
   ByteReader in(record);
-  if (in.Byte() != kRecordFormat) return 0;
+  if (in.Byte() != kRecordFormat) return Timestamp();
   const VersionVector seen = in.Vector();
-  if (in.Count(kVersionBytesMin) == 0) return in.ok() ? seen.Max() : 0;
+  if (in.Count(kVersionBytesMin) == 0) return in.ok() ? seen.Max() : Timestamp();
   in.Varint();  // versions ascend by counter
-  const uint64_t counter = in.Counter();
-  return in.ok() ? counter : 0;
+  const Timestamp counter = in.Counter();
+  return in.ok() ? counter : Timestamp();
 }
 
 NamedWrite NewestPut(std::string_view record) {
@@ -312,15 +312,15 @@ uint64_t LastExpiryMs(std::string_view record) {
   return in.ok() ? last : UINT64_MAX;
 }
 
-uint64_t CollectibleFrom(std::string_view record) {
+Timestamp CollectibleFrom(std::string_view record) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return kNeverCollectible;
-  const uint64_t newest = HighestCounter(in);
+  const Timestamp newest = HighestCounter(in);
   const size_t versions = in.Count(kVersionBytesMin);
-  uint64_t from = versions == 0 && newest != 0 ? newest : kNeverCollectible;
+  Timestamp from = versions == 0 && !newest.is_zero() ? newest : kNeverCollectible;
   for (size_t i = 0; i < versions && in.ok(); ++i) {
     in.Varint();
-    const uint64_t counter = in.Counter();
+    const Timestamp counter = in.Counter();
     const uint8_t flags = in.Byte();
     if ((flags & kHasWriteId) != 0) in.Bytes(16);
     if ((flags & kExpires) != 0) from = std::min(from, ExpiryCut(counter, in.Fixed64()));
@@ -335,7 +335,7 @@ uint64_t CollectibleFrom(std::string_view record) {
   return in.ok() ? from : kNeverCollectible;
 }
 
-RecordBytes Collected(RecordBytes record, uint64_t cut, uint64_t expired) {
+RecordBytes Collected(RecordBytes record, Timestamp cut, Timestamp expired) {
   if (record == nullptr || CollectibleFrom(*record) > std::max(cut, expired)) return record;
   absl::StatusOr<Record> decoded = DecodeRecord(*record);
   if (!decoded.ok() || !Collect(*decoded, cut, expired)) return record;
@@ -365,7 +365,7 @@ std::string WithoutValues(std::string_view record) {
   return decoded.ok() ? EncodeRecord(*decoded) : std::string(record);
 }
 
-bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired) {
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, Timestamp cut, Timestamp expired) {
   if (theirs == nullptr || OldestCounter(*theirs) > cut) return false;
   const absl::StatusOr<Record> other = Decode(*theirs, Values::kSkipped);
   const absl::StatusOr<Record> mine = ours ? Decode(*ours, Values::kSkipped) : Record{};

@@ -51,17 +51,17 @@ bool IsEmptyRecord(const RecordBytes& record);
 
 // The counter that the record's vector has for `actor` (0: none), without reading the rest or checking the
 // checksum. 0 also when the bytes are not a record.
-uint64_t SeenCounter(std::string_view record, const Actor& actor);
+Timestamp SeenCounter(std::string_view record, const Actor& actor);
 
 // The record's vector, read like SeenCounter.
 VersionVector SeenOf(std::string_view record);
 
 // The highest counter of the record's vector, read like SeenCounter.
-uint64_t NewestCounter(std::string_view record);
+Timestamp NewestCounter(std::string_view record);
 
 // The lowest counter of a version, or of a record without any the highest of its vector; read like
 // SeenCounter.
-uint64_t OldestCounter(std::string_view record);
+Timestamp OldestCounter(std::string_view record);
 // The version with the highest dot; counter 0 when there is none.
 NamedWrite NewestPut(std::string_view record);
 // The same of all its versions.
@@ -76,12 +76,12 @@ uint64_t LastExpiryMs(std::string_view record);
 
 // CollectibleFrom (storage/causal/stable_cut.h) of an encoded record, without copying values or checking the
 // checksum; kNeverCollectible when the bytes are not a record.
-uint64_t CollectibleFrom(std::string_view record);
+Timestamp CollectibleFrom(std::string_view record);
 
 // What Collect leaves of an encoded record: `record` itself when there is nothing to collect,
 // nullptr when nothing is left. Bytes that cannot be decoded stay as they are: they are for repair, not for
 // collection.
-RecordBytes Collected(RecordBytes record, uint64_t cut, uint64_t expired = 0);
+RecordBytes Collected(RecordBytes record, Timestamp cut, Timestamp expired = {});
 
 // The record with every value emptied, for a reader that needs only the versions. The result must never be
 // stored. Bytes that cannot be decoded stay as they are, so that the reader reports the damage.
@@ -96,7 +96,7 @@ absl::StatusOr<RecordBytes> MergeBytes(const RecordBytes& ours, const RecordByte
 // read under cut 0.
 struct CutRecord {
   RecordBytes record;
-  uint64_t cut = 0;
+  Timestamp cut;
 };
 
 // As MergeBytes, of records that were read under different cuts: the side with the higher cut covers every
@@ -105,7 +105,7 @@ absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& th
 
 // Whether `theirs` holds a value at or below `cut` that `ours` has never seen, and that has not expired by
 // then, nor by `expired`. Either may be nullptr. False when one cannot be decoded.
-bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut, uint64_t expired = 0);
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, Timestamp cut, Timestamp expired = {});
 
 // A 128-bit hash, as the Merkle tree sums it.
 struct RowHash {

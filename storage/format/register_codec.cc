@@ -45,7 +45,7 @@ absl::StatusOr<std::optional<Register>> RegisterOf(const Record& record) {
   state.remembered.resize(in.Count(kRememberedBytesMin));
   for (RememberedWrite& write : state.remembered) write = ReadRemembered(in);
   state.value = in.LengthPrefixed();
-  if (!in.AtEnd() || state.version > kBallotMax) {
+  if (!in.AtEnd() || state.version > kBallotMax.bits()) {
     return absl::DataLossError(
         "The row is not a valid linearizable value; it must be repaired from another replica.");
   }
@@ -54,7 +54,7 @@ absl::StatusOr<std::optional<Register>> RegisterOf(const Record& record) {
 
 }  // namespace
 
-RecordBytes EncodeRegister(const Register& state, uint64_t ballot) {
+RecordBytes EncodeRegister(const Register& state, Timestamp ballot) {
   ByteWriter out(48 * (1 + state.remembered.size()) + state.value.size());
   out.Byte(kRegisterFormat);
   out.Fixed64(state.version);
@@ -90,7 +90,7 @@ absl::StatusOr<Record> ShownRecord(const Record& stored) {
   Register state = std::move(*found).value_or(Register{});
   Record shown;
   if (state.version == 0) return shown;
-  const Dot dot = {kRegisterActor, state.version};
+  const Dot dot = {kRegisterActor, Timestamp(state.version)};
   shown.seen.Add(dot);
   shown.versions.push_back({.dot = dot, .expires_ms = state.expires_ms, .value = std::move(state.value)});
   return shown;
@@ -100,11 +100,11 @@ std::string EncodeVoterState(const VoterState& state) {
   ByteWriter out(32 + 16 * state.heard.size());
   out.Byte(kVoterStateFormat);
   out.Byte(state.forgot ? 1 : 0);
-  out.Fixed64(state.reach);
+  out.Fixed64(state.reach.bits());
   out.Varint(state.heard.size());
   for (const auto& [node, reach] : state.heard) {
     out.Fixed64(node);
-    out.Fixed64(reach);
+    out.Fixed64(reach.bits());
   }
   return out.Finish();
 }
@@ -120,13 +120,13 @@ absl::StatusOr<VoterState> DecodeVoterState(std::string_view bytes) {
                                     ", which a later version wrote; start that version instead.");
   }
   const uint8_t forgot = in.Byte();
-  VoterState state = {.reach = in.Fixed64(), .forgot = forgot == 1};
+  VoterState state = {.reach = Timestamp(in.Fixed64()), .forgot = forgot == 1};
   for (size_t left = in.Count(16); left > 0; --left) {
     const uint64_t node = in.Fixed64();
     if (!state.heard.empty() && node <= state.heard.rbegin()->first) in.Fail();
-    state.heard[node] = in.Fixed64();
+    state.heard[node] = Timestamp(in.Fixed64());
   }
-  if (format != kVoterStateFormat || forgot > 1 || state.reach > kCounterMax || !in.AtEnd()) return garbled;
+  if (format != kVoterStateFormat || forgot > 1 || state.reach > kTimestampMax || !in.AtEnd()) return garbled;
   return state;
 }
 

@@ -20,14 +20,20 @@ namespace gyre {
 
 inline constexpr Actor kRegisterActor = {};  // no node has this id
 
-// Ballots are counters (storage/causal/dot.h), sixteen to the millisecond. Each has room for the versions of
-// kWritesPerBallot writes, and these stay below 2^53, which every reader of JSON holds exactly.
+// Ballots are timestamps (storage/causal/timestamp.h), sixteen to the millisecond. Each has room for the
+// versions of kWritesPerBallot writes, and these stay below 2^53, which every reader of JSON holds exactly.
 inline constexpr uint64_t kBallotStep = 4096;
-inline constexpr uint64_t kBallotMax = uint64_t{1} << 62;
+inline constexpr Timestamp kBallotMax(uint64_t{1} << 62);
 inline constexpr uint64_t kWritesPerBallot = 64;
-constexpr uint64_t BallotAbove(uint64_t counter) { return (counter / kBallotStep + 1) * kBallotStep; }
-constexpr uint64_t FirstVersionOf(uint64_t ballot) { return ballot / (kBallotStep / kWritesPerBallot); }
-constexpr uint64_t CounterOfVersion(uint64_t version) { return version * (kBallotStep / kWritesPerBallot); }
+constexpr Timestamp BallotAbove(Timestamp counter) {
+  return Timestamp((counter.bits() / kBallotStep + 1) * kBallotStep);
+}
+constexpr uint64_t FirstVersionOf(Timestamp ballot) {
+  return ballot.bits() / (kBallotStep / kWritesPerBallot);
+}
+constexpr Timestamp CounterOfVersion(uint64_t version) {
+  return Timestamp(version * (kBallotStep / kWritesPerBallot));
+}
 
 // What became of a write.
 struct WriteOutcome {
@@ -72,19 +78,19 @@ struct Register {
 };
 
 // The stable cut collects the row once it shows no value and its stamps are kRememberedMs old.
-RecordBytes EncodeRegister(const Register& state, uint64_t ballot);
+RecordBytes EncodeRegister(const Register& state, Timestamp ballot);
 // nullopt for no row, and for a record without a version. DATA_LOSS for what EncodeRegister does not write.
 absl::StatusOr<std::optional<Register>> DecodeRegister(const RecordBytes& row);
-inline uint64_t BallotOf(const RecordBytes& row) { return row ? NewestCounter(*row) : 0; }
+inline Timestamp BallotOf(const RecordBytes& row) { return row ? NewestCounter(*row) : Timestamp(); }
 
 // What clients and backups see of a register's record: the value, with its version as the dot. DATA_LOSS.
 absl::StatusOr<Record> ShownRecord(const Record& stored);
 
 // What a node must not forget of its part in all registers.
 struct VoterState {
-  uint64_t reach = 0;                  // no ballot that it promised is above it
-  bool forgot = false;                 // it has lost promises or rows, and not caught up since
-  std::map<uint64_t, uint64_t> heard;  // the highest reach of each other member
+  Timestamp reach;                      // no ballot that it promised is above it
+  bool forgot = false;                  // it has lost promises or rows, and not caught up since
+  std::map<uint64_t, Timestamp> heard;  // the highest reach of each other member
 
   bool operator==(const VoterState&) const = default;
 };

@@ -59,15 +59,15 @@ std::string_view HintedRowKey(std::string_view key) {
   return ParseHintKey(key, node, row_key) ? row_key : key;
 }
 
-std::string CollectKeyFloor(uint32_t keyspace, uint64_t cut) {
+std::string CollectKeyFloor(uint32_t keyspace, Timestamp cut) {
   ByteWriter out(4 + 4 + 8);
   out.Fixed32(kCollectKeyspace);
   out.Fixed32(keyspace);
-  out.Fixed64(cut);
+  out.Fixed64(cut.bits());
   return out.Take();
 }
 
-std::string MakeCollectKey(std::string_view row_key, uint64_t cut) {
+std::string MakeCollectKey(std::string_view row_key, Timestamp cut) {
   RowKeyParts parts;
   const bool whole = ParseRowKey(row_key, parts);
   assert(whole);

@@ -45,7 +45,7 @@ absl::Status IndexSome(Engine& engine, KeyRange& left) {
       return false;
     }
     bytes += key.size() + record.size();
-    const uint64_t cut = CollectibleFrom(record);
+    const Timestamp cut = CollectibleFrom(record);
     if (cut != kNeverCollectible) entries.push_back({Table::kCollect, MakeCollectKey(key, cut), BytesOf("")});
     return true;
   });
@@ -138,7 +138,7 @@ absl::StatusOr<std::vector<EngineWrite>> FactsToKeep(Engine& damaged) {
     }
     absl::StatusOr<CutMarks> marks = DecodeCutMarks(value);
     if (!marks.ok()) return marks.status();
-    marks->cut = 0;
+    marks->cut = Timestamp();
     kept.push_back({Table::kMeta, name, BytesOf(EncodeCutMarks(*marks))});
   }
   return kept;

@@ -10,7 +10,7 @@
 namespace gyre {
 namespace {
 
-uint64_t CollectCut(const RecordBytes& record) {
+Timestamp CollectCut(const RecordBytes& record) {
   return record ? CollectibleFrom(*record) : kNeverCollectible;
 }
 
@@ -26,8 +26,8 @@ void GcIndex::Prepare(std::span<const RowWrite> rows, std::vector<EngineWrite>& 
   static const auto* const kPresent = new RecordBytes(std::make_shared<const std::string>());
   for (const RowWrite& row : rows) {
     if (IsHintKey(row.row_key)) continue;
-    const uint64_t was = CollectCut(row.before);
-    const uint64_t is = CollectCut(row.after);
+    const Timestamp was = CollectCut(row.before);
+    const Timestamp is = CollectCut(row.after);
     if (was != kNeverCollectible)
       batch.push_back({Table::kCollect, MakeCollectKey(row.row_key, was), nullptr, row.row_key.size()});
     if (is != kNeverCollectible)

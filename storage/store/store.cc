@@ -186,7 +186,7 @@ void Store::SaveCorrectedSums(const Verifier& verifier) {
 }
 
 Store::Drop Store::WholeDrop(uint32_t keyspace) {
-  return {.gc_entries = {CollectKeyFloor(keyspace, 0), CollectKeyFloor(keyspace + 1, 0)},
+  return {.gc_entries = {CollectKeyFloor(keyspace, Timestamp()), CollectKeyFloor(keyspace + 1, Timestamp())},
           .rows = {RowKeyFloor(keyspace, 0), RowKeyCeiling(keyspace, UINT64_MAX)}};
 }
 

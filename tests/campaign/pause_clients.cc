@@ -33,7 +33,9 @@ constexpr char kLinearizable[] = "linearizable";
 constexpr std::array<const char*, 3> kKeyspaces = {kSiblings, kLinearizable, "last-write-wins"};
 constexpr auto kFinalTimeout = 30s;
 
-gyre::Micros SteadyNow() { return {std::chrono::steady_clock::now().time_since_epoch() / 1us}; }
+gyre::Instant SteadyNow() {
+  return std::chrono::time_point_cast<gyre::Duration>(std::chrono::steady_clock::now());
+}
 
 // Spaces a worker's calls, so that a pause can begin between any two of them.
 void Pace(Random& random) {
@@ -85,12 +87,12 @@ struct LoneKey {
         context = put_context;
         uncovered.erase(*last);
       }
-      const gyre::Micros start = SteadyNow();
+      const gyre::Instant start = SteadyNow();
       const absl::Status status = last && random() % 3 == 0
                                       ? Delete(client, context)
                                       : Put(client, "v" + std::to_string(step), context);
-      log +=
-          (context ? " with context (" : " (") + std::to_string((SteadyNow() - start).value / 1000) + " ms),";
+      log += (context ? " with context (" : " (") + std::to_string((SteadyNow() - start).count() / 1000) +
+             " ms),";
       // In a linearizable keyspace the context is a condition, which always holds for a lone writer.
       if (absl::IsAborted(status)) findings.Violation(keyspace, key + ":" + log + " " + status.ToString());
       if (!status.ok()) return false;
@@ -155,7 +157,7 @@ class Workloads {
     Pace(random);
     const uint64_t step = register_steps_++;
     const std::string key = "register-" + std::to_string(step / kStepsPerKey);
-    const gyre::Micros start = SteadyNow();
+    const gyre::Instant start = SteadyNow();
     const auto read = client.Get(key);
     if (read.ok()) Record(key, {.value = ValueOf(*read), .start = start}, read.status());
     Pace(random);
@@ -199,7 +201,7 @@ class Workloads {
 
   void CheckHistories(gyre::Client& client) {
     for (auto& [key, history] : histories_) {
-      const gyre::Micros start = SteadyNow();
+      const gyre::Instant start = SteadyNow();
       const gyre::GetResult read = client.Get(key, {.timeout = kFinalTimeout}).value();
       history.push_back({.value = ValueOf(read), .start = start, .end = SteadyNow()});
       const std::string subject = key.substr(0, key.find('-'));
@@ -219,8 +221,8 @@ class Workloads {
   static std::string Describe(const std::vector<RegisterCall>& history) {
     std::string text;
     for (const RegisterCall& call : history) {
-      text += "\n  " + std::to_string(call.start.value) + " to " +
-              (call.end ? std::to_string(call.end->value) : "unknown");
+      text += "\n  " + std::to_string(call.start.time_since_epoch().count()) + " to " +
+              (call.end ? std::to_string(call.end->time_since_epoch().count()) : "unknown");
       if (call.kind == Kind::kReplace) text += " if " + call.expected.value_or("nothing");
       if (call.kind == Kind::kAdd) text += " add " + std::to_string(call.delta);
       text += (call.kind == Kind::kRead ? " read " : " write ") + call.value.value_or("nothing");

@@ -103,8 +103,8 @@ struct AfterOutageWithLateLink : AfterOutage {
     for (const size_t node : {0u, 1u}) c.Start(node);
     c.Run(Millis(500));
   }
-  Micros TimeOf(const DeleteCall& call) {
-    const Micros begun = c.now();
+  Duration TimeOf(const DeleteCall& call) {
+    const Instant begun = c.now();
     EXPECT_EQ(c.Ask(0, call, Seconds(2)).status, absl::OkStatus());
     return c.now() - begun;
   }
@@ -128,7 +128,7 @@ TEST_F(AfterOutageWithLateLink, ALinkThatStaysDownCostsAQuarterOfTheTimeoutAndSo
     if (!IsRepair(message) && std::holds_alternative<peer::FetchRow>(message.body)) ++reads;
     return !IsRepair(message);
   });
-  const Micros first = TimeOf({.key = keys[1]});
+  const Duration first = TimeOf({.key = keys[1]});
   EXPECT_LE(reads, 25) << "one every 20 ms";
   EXPECT_GE(first, Millis(450));
   EXPECT_LT(first, Millis(550));
@@ -170,7 +170,7 @@ TEST_F(AfterOutage, AReplicaThatHangsCostsAQuarterOfTheTimeout) {
   HangCurrentReplica();
   const ScanCall scan = {.first_token = TokenOf(keys[2]).value, .last_token = TokenOf(keys[2]).value};
   for (const Call& call : {Call(DeleteCall{.key = keys[0]}), Call(GetCall{.key = keys[1]}), Call(scan)}) {
-    const Micros begun = c.now();
+    const Instant begun = c.now();
     EXPECT_EQ(c.Ask(0, call, Seconds(2)).status, absl::OkStatus()) << call.index();
     EXPECT_GE(c.now() - begun, Millis(500)) << call.index();
     EXPECT_LT(c.now() - begun, Millis(550)) << call.index();
@@ -186,7 +186,7 @@ TEST_F(AfterOutage, TheWaitForAReplicaThatHangsRespectsTheTimestampLimit) {
 
 TEST_F(AfterOutage, AReadFromOneReplicaWaitsForNoOther) {
   MissPuts(/*crash=*/true);
-  const Micros begun = c.now();
+  const Instant begun = c.now();
   EXPECT_TRUE(c.Get(0, {.key = keys[0], .r = kOne}).values.empty());
   EXPECT_LT(c.now() - begun, Millis(100));
 }

@@ -20,7 +20,7 @@ Record RecordOf(const std::string& value, uint64_t number, uint64_t node = kStra
 Record TombstoneOf(uint64_t number) {
   constexpr uint64_t kYear2030Ms = 1'900'000'000'000;
   Record record;
-  ApplyDelete(record, DotOf(CounterOfMillis(kYear2030Ms) + number), {});
+  ApplyDelete(record, DotOf(Timestamp::FromMillis(kYear2030Ms).bits() + number), {});
   return record;
 }
 

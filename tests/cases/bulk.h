@@ -15,7 +15,10 @@ namespace gyre::cases {
 inline RecordBytes YoungRecord(const std::string& value, uint64_t number) {
   constexpr uint64_t kYear2030Ms = 1'900'000'000'000;
   Record record;
-  ApplyPut(record, {.dot = {{kStranger, 1}, CounterOfMillis(kYear2030Ms) + number}, .value = value}, nullptr);
+  ApplyPut(record,
+           {.dot = {{kStranger, 1}, Timestamp(Timestamp::FromMillis(kYear2030Ms).bits() + number)},
+            .value = value},
+           nullptr);
   return std::make_shared<const std::string>(EncodeRecord(record));
 }
 
@@ -35,8 +38,8 @@ inline RowHash SumOfNode(ScriptedCluster& cluster, size_t node, uint32_t keyspac
   return SumOfRange(cluster.node(node).store(), keyspace, 0, 0).value();
 }
 
-inline void SetRoundTrip(ScriptedCluster& cluster, Micros round_trip) {
-  cluster.SetDelay([=](size_t, size_t, const Message&) { return Micros{round_trip.value / 2}; });
+inline void SetRoundTrip(ScriptedCluster& cluster, Duration round_trip) {
+  cluster.SetDelay([=](size_t, size_t, const Message&) { return round_trip / 2; });
 }
 
 }  // namespace gyre::cases

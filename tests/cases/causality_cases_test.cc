@@ -83,7 +83,7 @@ TEST(CasesB, Case19_NodesMintingInTheSameMillisecondNeverShareADot) {
     EXPECT_EQ(all.values.size(), 3u);
     for (const ReadValue& value : all.values) {
       EXPECT_TRUE(dots.insert(value.dot).second);
-      counters.insert(value.dot.counter);
+      counters.insert(value.dot.counter.bits());
     }
   }
   EXPECT_LT(counters.size(), dots.size()) << "no two clocks showed the same";
@@ -175,14 +175,15 @@ TEST(CasesB, Case23_ACausalOverwriteWinsWhateverTheClocks) {
 TEST(CasesB, Case23_AWriteOverAFarCounterDoesNotSpreadIt) {
   ScriptedCluster cluster;
   Record record;
-  ApplyPut(record, {.dot = {{99, 1}, CounterOfMillis(cluster.node(0).Time().wall_ms + kDayMs)}, .value = "A"},
+  ApplyPut(record,
+           {.dot = {{99, 1}, Timestamp::FromMillis(cluster.node(0).Time().wall_ms + kDayMs)}, .value = "A"},
            nullptr);
   for (size_t node = 0; node < 3; ++node) cluster.Inject(node, cluster.RowKeyOf("far"), record);
   const GetResult seen = cluster.Get(1, {.key = "far"});
   cluster.Put(1, {.key = "far", .value = "B", .context = seen.context});
   cluster.Put(1, {.key = "other", .value = "now"});
-  const uint64_t far = MillisOfCounter(cluster.OnDisk(1, "far").seen.Max());
-  const uint64_t other = MillisOfCounter(cluster.OnDisk(1, "other").seen.Max());
+  const uint64_t far = cluster.OnDisk(1, "far").seen.Max().millis();
+  const uint64_t other = cluster.OnDisk(1, "other").seen.Max().millis();
   EXPECT_LT(other + kDayMs / 2, far);
 }
 

@@ -10,7 +10,7 @@ namespace {
 
 // Each pass of the collector also covers the range of the previous pass. After three passes beyond `counter`,
 // an ordinary pass no longer visits a tombstone with that timestamp.
-void RunThreePassesBeyond(ScriptedCluster& c, size_t node, uint64_t counter) {
+void RunThreePassesBeyond(ScriptedCluster& c, size_t node, Timestamp counter) {
   for (int pass = 0; pass < 3; ++pass) {
     ASSERT_TRUE(c.RunUntil([&] { return c.CutOfAll(node) > counter; }));
     c.Run(Seconds(1));
@@ -23,7 +23,7 @@ TEST(CollectionRetries, AnUnreadableTombstoneIsCollectedOnceItCanBeRead) {
   c.Put(0, {.key = "cart", .value = "milk", .w = kOne});
   c.Delete(0, {.key = "cart", .w = kOne});
   ASSERT_TRUE(c.OnDisk(0, "cart").tombstone());
-  const uint64_t deleted_at = c.OnDisk(0, "cart").seen.Max();
+  const Timestamp deleted_at = c.OnDisk(0, "cart").seen.Max();
   const std::string row_key = c.RowKeyOf("cart");
   const EngineWrite intact[] = {{Table::kRows, row_key, c.node(0).Durable(row_key)}};
 

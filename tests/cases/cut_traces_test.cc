@@ -17,7 +17,7 @@ void PutEverywhere(ScriptedCluster& cluster) {
   cluster.Run(Seconds(3));
 }
 
-void RunUntilAllHold(ScriptedCluster& cluster, uint64_t cut) {
+void RunUntilAllHold(ScriptedCluster& cluster, Timestamp cut) {
   ASSERT_TRUE(cluster.RunUntil([&] {
     for (size_t node = 0; node < cluster.size(); ++node)
       if (cluster.CutOfAll(node) < cut) return false;
@@ -52,7 +52,7 @@ ScriptedCluster::Filter NothingReaches(size_t node) {
 TEST_F(CutTraces, Trace1_ATombstoneIsAsYoungAsItsDelete) {
   ScriptedCluster cluster;
   PutEverywhere(cluster);
-  const uint64_t put = cluster.OnDisk(0, "k").seen.Max();
+  const Timestamp put = cluster.OnDisk(0, "k").seen.Max();
   RunUntilAllHold(cluster, put);
   cluster.SetFilter(NothingReaches(2));
   cluster.Delete(0, {.key = "k", .context = cluster.Get(1, {.key = "k"}).context});
@@ -80,7 +80,7 @@ TEST_F(CutTraces, Trace3_AnExchangeBeforeTheLastConfirmationProvesNothing) {
   cluster.Start(0);
   cluster.Run(Seconds(60));
   ASSERT_EQ(cluster.HintsHeld(), 0u);
-  const uint64_t deleted = cluster.OnDisk(0, "k").seen.Max();
+  const Timestamp deleted = cluster.OnDisk(0, "k").seen.Max();
   for (size_t node = 0; node < 3; ++node) {
     EXPECT_GT(cluster.core(node).replica().cuts().confirmed, deleted);
     EXPECT_LT(cluster.core(node).replica().cuts().cut, deleted);
@@ -108,7 +108,7 @@ TEST_F(CutTraces, Trace3_ARoundUnderWayAtTheLastConfirmationProvesNothing) {
   CompareAllEqual();
   ASSERT_EQ(node->exchange().counters().rounds, rounds + 1);
   Live(Seconds(2));
-  EXPECT_EQ(cut_said.exchanged, 0u);
+  EXPECT_EQ(cut_said.exchanged, Timestamp());
   for (int round = 0; round < 2; ++round) {
     TickAfter(Seconds(10));
     CompareAllEqual();
@@ -131,11 +131,11 @@ void ALateRecordBringsNothingBack(const std::function<bool(const Message&)>& is_
     return !std::holds_alternative<peer::StoreRow>(message.body);
   });
   cluster.SetDelay([&](size_t, size_t to, const Message& message) {
-    if (!late_to_2(to, message)) return Micros{300};
+    if (!late_to_2(to, message)) return Duration(300);
     ++late;
     return Seconds(600);
   });
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   cluster.Put(0, {.key = "k", .value = "old"});
   if (read_repair) {
     EXPECT_EQ(cluster.Values(1, "k"), Values{"old"});
@@ -144,7 +144,7 @@ void ALateRecordBringsNothingBack(const std::function<bool(const Message&)>& is_
   late = -1;  // all others are in time again
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.OnDisk(2, "k").empty(); }));
   DeleteAndCollect(cluster);
-  const Micros arrival = begun + Seconds(600);
+  const Instant arrival = begun + Seconds(600);
   ASSERT_LT(cluster.now(), arrival);
   cluster.Run(arrival + Seconds(60) - cluster.now());
   ExpectGone(cluster);
@@ -173,9 +173,10 @@ TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndAsksAgainAtAHigherCut) {
     if (std::holds_alternative<peer::FetchRow>(send.message.body)) asked[send.to] = send.message.op;
   }
   ASSERT_EQ(asked.size(), 2u);
-  Answer(kC, asked[kC], peer::FetchReply{.record = Encoded(gyre::RecordOf("old", kB, kNow - 5))});
+  Answer(kC, asked[kC],
+         peer::FetchReply{.record = Encoded(gyre::RecordOf("old", kB, Timestamp(kNow.bits() - 5)))});
   Live(Seconds(10));
-  EXPECT_EQ(node->replica().cuts().confirmed, 0u);
+  EXPECT_EQ(node->replica().cuts().confirmed, Timestamp());
   Sent();
   Answer(kB, asked[kB], peer::FetchReply{.cut = kNow});
   ASSERT_TRUE(out.replies.empty());
@@ -209,7 +210,8 @@ TEST_F(CutTraces, Trace5_ARepairCarriesTheCutOfWhatWasRead) {
     if (std::holds_alternative<peer::FetchRow>(send.message.body)) asked[send.to] = send.message.op;
   }
   ASSERT_EQ(asked.size(), 2u);
-  Answer(kC, asked[kC], peer::FetchReply{.record = Encoded(gyre::RecordOf("old", kB, kNow - 5))});
+  Answer(kC, asked[kC],
+         peer::FetchReply{.record = Encoded(gyre::RecordOf("old", kB, Timestamp(kNow.bits() - 5)))});
   TickAfter(Seconds(10));
   CompareAllEqual();
   BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow});
@@ -222,7 +224,7 @@ TEST_F(CutTraces, Trace5_ARepairCarriesTheCutOfWhatWasRead) {
     const auto* store = std::get_if<peer::StoreRow>(&send.message.body);
     if (store == nullptr || !store->repair) continue;
     ++repairs;
-    EXPECT_EQ(store->cut, 0u);
+    EXPECT_EQ(store->cut, Timestamp());
   }
   EXPECT_EQ(repairs, 1);
   Commit();
@@ -241,18 +243,18 @@ TEST_F(CutTraces, Trace6_AHintThatArrivesAfterThePromiseIsRefused) {
   int late = 0;
   cluster.SetDelay([&](size_t, size_t to, const Message& message) {
     const auto* store = std::get_if<peer::StoreRow>(&message.body);
-    if (late > 0 || to != fallback || store == nullptr || !store->hint_for) return Micros{300};
+    if (late > 0 || to != fallback || store == nullptr || !store->hint_for) return Duration(300);
     ++late;
     return Seconds(600);
   });
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   cluster.Put(replicas[0], {.key = "k", .value = "old"});
   ASSERT_EQ(late, 1);
   cluster.Start(away);
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.OnDisk(away, "k").empty(); }));
   cluster.Delete(replicas[0], {.key = "k", .w = kAll});
   ASSERT_TRUE(cluster.RunUntilCollected());
-  const Micros arrival = begun + Seconds(600);
+  const Instant arrival = begun + Seconds(600);
   ASSERT_LT(cluster.now(), arrival);
   cluster.Kill(away);
   cluster.Run(arrival + Seconds(60) - cluster.now());
@@ -301,7 +303,7 @@ TEST_F(CutTraces, Trace7_AFillingReplicaHoldsNoCut) {
   BackFromAFile world;
   ScriptedCluster& cluster = world.cluster;
   ASSERT_TRUE(cluster.core(1).replica().refilling());
-  EXPECT_EQ(cluster.core(1).replica().row_cuts().ForRead(""), 0u);
+  EXPECT_EQ(cluster.core(1).replica().row_cuts().ForRead(""), Timestamp());
   cluster.Quiesce();
   ExpectGone(cluster);
   EXPECT_EQ(world.spread_to, (std::set<size_t>{1})) << "where it was dropped";
@@ -330,14 +332,14 @@ TEST_F(CutTraces, Trace8_AFillingReplicaAnswersNoReads) {
 // what the cut covers, so nothing is dropped. Once they are equal, they take the cut of all again.
 void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
   PutEverywhere(cluster);
-  const uint64_t put = cluster.OnDisk(0, "k").seen.Max();
+  const Timestamp put = cluster.OnDisk(0, "k").seen.Max();
   const RecordBytes old = cluster.node(0).Durable(cluster.RowKeyOf("k"));
   RunUntilAllHold(cluster, put);
   for (size_t node = 0; node < 3; ++node) cluster.Kill(node);
   cluster.Run(Millis(100));
   for (size_t node = 0; node < 3; ++node) {
     StartOnOldFile(cluster, node, with_row.contains(node) ? old : nullptr);
-    EXPECT_EQ(cluster.core(node).replica().row_cuts().ForRead(""), 0u);
+    EXPECT_EQ(cluster.core(node).replica().row_cuts().ForRead(""), Timestamp());
     cluster.Run(Seconds(1));
   }
   ASSERT_TRUE(cluster.RunUntil([&] {

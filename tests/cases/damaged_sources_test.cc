@@ -64,7 +64,7 @@ TEST_F(DamagedSources, AReplicaThatFillsDoesNotMakeUpForALeaf) {
 
 // B has the row that A cannot read, and C refuses it for as long as A holds a cut.
 TEST_F(DamagedSources, TwoRefillsThatDifferInTheLeafAskForTheRebuild) {
-  const uint64_t written = cluster.OnDisk(b, KeyOf(1)).seen.Max();
+  const Timestamp written = cluster.OnDisk(b, KeyOf(1)).seen.Max();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(a) > written; }));
   cluster.Run(Seconds(1));
   Rot(a, 1);

@@ -90,7 +90,7 @@ TEST(CasesA, Case1_ARestoredBackupIsNewPutsAndBringsNoOldOnesBack) {
   ASSERT_TRUE(cluster.RunUntilCollected());
   ExpectNothingOnDisk(cluster);
 
-  const uint64_t cut = cluster.CutOfAll(0);
+  const Timestamp cut = cluster.CutOfAll(0);
   PutCall restored = {.key = "k",
                       .value = backup.versions.at(0).value,
                       .context = cluster.Get(2, {.key = "k", .r = kAll}).context,
@@ -173,7 +173,7 @@ TEST(CasesA, Case5_AllTombstonesAreCollectedWhileWritesGoOn) {
   constexpr int kKeys = 3000;
   constexpr int kBusyKeys = 50;
   sim::Random random(5);
-  cluster.SetDelay([&](size_t, size_t, const Message&) { return random.Between({100}, Millis(3)); });
+  cluster.SetDelay([&](size_t, size_t, const Message&) { return random.Between(Duration(100), Millis(3)); });
   int under_way = 0;
   const auto ask = [&](size_t node, Call call) {
     ++under_way;
@@ -187,7 +187,7 @@ TEST(CasesA, Case5_AllTombstonesAreCollectedWhileWritesGoOn) {
   const auto node_of = [](int i) { return static_cast<size_t>(i) % 3; };
   for (int i = 0; i < kKeys; ++i) {
     ask(node_of(i), PutCall{.key = key_of(i), .value = "v", .w = kOne});
-    if (i % 2 == 0) cluster.Run({500});
+    if (i % 2 == 0) cluster.Run(Duration(500));
     ask(node_of(i + 1), GetCall{.key = key_of(i), .r = kAll});
     ask(node_of(i + 2), DeleteCall{.key = key_of(i)});
     ask(node_of(i), PutCall{.key = busy_key_of(i), .value = "v"});
@@ -197,7 +197,7 @@ TEST(CasesA, Case5_AllTombstonesAreCollectedWhileWritesGoOn) {
   for (int i = 0; i < kKeys; ++i) {
     ask(node_of(i), DeleteCall{.key = key_of(i)});
     ask(node_of(i + 1), PutCall{.key = busy_key_of(i), .value = "v"});
-    cluster.Run({500});
+    cluster.Run(Duration(500));
   }
   const auto only_busy_keys = [&] {
     for (size_t node = 0; node < 3; ++node) {
@@ -205,7 +205,7 @@ TEST(CasesA, Case5_AllTombstonesAreCollectedWhileWritesGoOn) {
     }
     return true;
   };
-  const Micros end = cluster.now() + Seconds(120);
+  const Instant end = cluster.now() + Seconds(120);
   for (int i = 0; cluster.now() < end && !only_busy_keys(); ++i) {
     for (int write = 0; write < 20; ++write) {
       ask(node_of(write), PutCall{.key = busy_key_of(20 * i + write), .value = "v"});
@@ -298,7 +298,7 @@ TEST(CasesA, Case9_AroundItsExpiryAKeyIsThereOrNotAndNothingBetween) {
   ScriptedCluster cluster;
   cluster.node(1).WakeLater(-100);
   const std::string context = cluster.Put(0, {.key = "k", .value = "v", .w = kAll, .ttl_ms = 1000});
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   bool gone[3] = {};
   int shown = 0;
   int unseen = 0;
@@ -332,7 +332,8 @@ TEST(CasesA, Case12_AnOlderTombstoneDestroysNothingInWhateverOrderItArrives) {
   for (const bool causal : {true, false}) {
     ScriptedCluster cluster;
     sim::Random random(7);
-    cluster.SetDelay([&](size_t, size_t, const Message&) { return random.Between({100}, Millis(5)); });
+    cluster.SetDelay(
+        [&](size_t, size_t, const Message&) { return random.Between(Duration(100), Millis(5)); });
     for (int i = 0; i < 500; ++i) {
       const std::string key = "k" + std::to_string(i);
       Record tombstone;

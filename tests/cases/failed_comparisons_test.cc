@@ -20,7 +20,7 @@ Layout LayoutWithFewRanges(uint64_t members) {
 
 // Lets the next comparison of the last node fail after more than two seconds, and expects the node to compare
 // that range again after `pause`. The last node compares nothing in its own rounds, unless it refills.
-void ExpectPauseAfterSlowFailure(ScriptedCluster& cluster, Micros pause) {
+void ExpectPauseAfterSlowFailure(ScriptedCluster& cluster, Duration pause) {
   struct Request {
     size_t to;
     OpId op;
@@ -28,7 +28,7 @@ void ExpectPauseAfterSlowFailure(ScriptedCluster& cluster, Micros pause) {
   };
   const size_t node = cluster.size() - 1;
   std::optional<Request> first;
-  std::optional<Micros> repeated_at;
+  std::optional<Instant> repeated_at;
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const asked = std::get_if<peer::CompareSums>(&message.body);
     if (from != node || asked == nullptr || asked->slices.empty()) return true;
@@ -46,11 +46,11 @@ void ExpectPauseAfterSlowFailure(ScriptedCluster& cluster, Micros pause) {
   cluster.Run(Millis(2150));
   ASSERT_FALSE(repeated_at.has_value());
 
-  const Micros failed_at = cluster.now();
+  const Instant failed_at = cluster.now();
   const Message refusal = {first->op, peer::CompareSumsReply{.streamed_to = true}};
   cluster.node(node).Push(FromPeer{cluster.node(first->to).id(), cluster.core(first->to).mark(), refusal});
   ASSERT_TRUE(cluster.RunUntil([&] { return repeated_at.has_value(); }, pause + Millis(100)));
-  EXPECT_GE((*repeated_at - failed_at).value, pause.value);
+  EXPECT_GE((*repeated_at - failed_at).count(), pause.count());
   cluster.SetFilter(nullptr);
 }
 

@@ -217,13 +217,13 @@ TEST(CasesC, Case34_HintsAreReplayedAtALimitedRate) {
   ScriptedCluster cluster;
   MakeHints(cluster, 5000, "v");
   const auto get = [&](int i) {
-    const Micros asked = cluster.now();
+    const Instant asked = cluster.now();
     EXPECT_EQ(cluster.Values(0, "k" + std::to_string(i), {}), std::vector<std::string>{"v"});
     EXPECT_LE(cluster.now() - asked, Millis(10)) << "of simulated time";
   };
   for (int i = 0; i < 500; ++i) get(i);
   cluster.Start(2);
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   for (int i = 0; cluster.HintsHeld() > 0 && i < 5000; ++i) get(i);
   EXPECT_EQ(cluster.HintsHeld(), 0u);
   EXPECT_GT(cluster.now() - begun, Millis(280)) << "beside clients it begins with 16,384 a second";
@@ -233,7 +233,7 @@ TEST(CasesC, Case34_HintsAreReplayedAtALimitedRate) {
 TEST(CasesC, Case34_FewHintsAreUnderWayToATargetWhoseDiskIsBusy) {
   ScriptedCluster cluster;
   MakeHints(cluster, 5000, "v");
-  Micros busy_until;
+  Instant busy_until;
   cluster.SetDelay([&](size_t, size_t, const Message& message) {  // it takes 1,000 a second
     if (!std::holds_alternative<peer::StoreRow>(message.body)) return Millis(1);
     busy_until = std::max(busy_until, cluster.now()) + Millis(1);

@@ -41,13 +41,13 @@ TEST(LastMember, WaitsForACutBeforeItEndsItsRefill) {
   layout.keyspaces.front().n = 1;
   ScriptedCluster cluster({.nodes = 2, .layout = layout});
   const sim::SimNode::Copy older = cluster.node(0).CopyDisk();
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(1) > 0; }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.CutOfAll(1).is_zero(); }));
   cluster.Kill(0);
   cluster.node(0).PutBack(older);
   cluster.node(0).FillAnew();
   ASSERT_NO_FATAL_FAILURE(StartAsLastMember(cluster));
   ASSERT_GT(cluster.core(0).exchange().counters().rounds, 0U);
-  ASSERT_EQ(cluster.CutOfAll(0), 0U);
+  ASSERT_EQ(cluster.CutOfAll(0), Timestamp());
 
   EXPECT_TRUE(cluster.core(0).replica().refilling());
   cluster.SetFilter(nullptr);

@@ -11,7 +11,7 @@ struct LeftoverRows : testing::Test {
   static constexpr int kKeys = 40;
   LeftoverRows() {
     for (int i = 0; i < kKeys; ++i) cluster.Put(0, {.keyspace = "one", .key = KeyOf(i), .value = "v"});
-    const uint64_t written = cluster.core(0).replica().clock().last_counter();
+    const Timestamp written = cluster.core(0).replica().clock().last_counter();
     EXPECT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(0) > written; }));
   }
   // Ends before the old replicas have handed over their rows.
@@ -61,9 +61,9 @@ TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
   cluster.Run(Millis(400));
   cluster.node(2).Push(StoreHealth{});
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.RowsOnDisk(2) == size_t{kKeys}; }));
-  ASSERT_EQ(cluster.core(2).replica().cuts().vouched, 0u);
+  ASSERT_EQ(cluster.core(2).replica().cuts().vouched, Timestamp());
   // Real members confirm no new cut until such a newcomer has handed over. A scripted cluster would go on.
-  const uint64_t confirmed = cluster.core(2).replica().cuts().heard_of;
+  const Timestamp confirmed = cluster.core(2).replica().cuts().heard_of;
   cluster.SetFilter([confirmed](size_t, size_t, const Message& message) {
     const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
     return state == nullptr || state->cuts.confirmed <= confirmed;
@@ -93,7 +93,7 @@ TEST(LeftoverRowsOfANewCluster, StayWhenAnAbortedJoinIsRepeated) {
   cluster.Kill(0);
   cluster.node(0).LoseDisk();
   cluster.Start(0);
-  ASSERT_EQ(cluster.core(2).replica().cuts().heard_of, 0U);
+  ASSERT_EQ(cluster.core(2).replica().cuts().heard_of, Timestamp());
   cluster.BeginMove(cluster.WithMembers({1, 2}));
   cluster.Run(Seconds(5));
   EXPECT_NE(cluster.node(2).Durable(cluster.RowKeyOf(*key, "one")), nullptr);

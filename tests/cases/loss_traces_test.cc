@@ -52,7 +52,7 @@ TEST(GivenUpNode, IsWaitedForUntilAllOthersRefuseIt) {
   c.Run(Seconds(30));
   c.GiveUp(2, /*told=*/{0});
   c.Run(Seconds(2));
-  const uint64_t confirmed = c.core(0).replica().cuts().confirmed;
+  const Timestamp confirmed = c.core(0).replica().cuts().confirmed;
   c.Run(Seconds(30));
   EXPECT_EQ(c.core(0).replica().cuts().confirmed, confirmed);
   c.GiveUp(2);

@@ -175,7 +175,7 @@ TEST(CasesE, Case63_APauseInMidMovementEndsNothingAndAccusesNobody) {
       ASSERT_TRUE(cluster.Apply(1, Moving::Adding(3)).ok());
       cluster.Run(Seconds(1));
       cluster.Pause(paused, cluster.now() + Seconds(15));
-      cluster.Run(Seconds(15) - Micros{1});
+      cluster.Run(Seconds(15) - Duration(1));
       for (int i = 0; i < 4; ++i) {
         if (i == paused) continue;
         EXPECT_EQ(cluster[i].detector().suspects(), std::vector{IdOf(paused)}) << "node " << i;

@@ -160,7 +160,7 @@ TEST(CasesE, Case52_WhatIsCleanedUpIsNotWhatIsNeededAgain) {
       m.cluster.BeginMove(
           m.cluster.WithMembers(join ? std::vector<size_t>{0, 1, 2, 3} : std::vector<size_t>{0, 1, 2}));
       while (m.cluster.moving()) {
-        const size_t node = static_cast<size_t>(m.cluster.now().value) % 4;
+        const size_t node = static_cast<size_t>(m.cluster.now().time_since_epoch().count()) % 4;
         m.cluster.Run(Millis(20));
         if (round % 2 == 0) continue;
         m.cluster.Kill(node);  // who starts looks for what it has too much of

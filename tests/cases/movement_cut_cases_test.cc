@@ -41,9 +41,9 @@ TEST(CasesE, ANewcomerThatHasFetchedAllHoldsTheStableCutOfTheOthers) {
   m.cluster.Quiesce();
   m.cluster.PassWeeks(1);
   const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().cut; };
-  ASSERT_GT(held(0), 0u);
+  ASSERT_GT(held(0), Timestamp());
   m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3}));
-  ASSERT_TRUE(m.cluster.RunUntil([&] { return held(3) > 0; }));
+  ASSERT_TRUE(m.cluster.RunUntil([&] { return !held(3).is_zero(); }));
   EXPECT_EQ(held(3), held(0));
   EXPECT_TRUE(m.cluster.moving());
 }
@@ -81,15 +81,15 @@ TEST(CasesE, WhatANodeKeptFromBeforeItLeftIsErasedWhenItIsGivenTheRangeAgain) {
 void PutTheCutOfNode3Ahead(Moving& m) {
   m.cluster.SetFilter([](size_t, size_t to, const Message& message) {
     const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
-    return to == 3 || state == nullptr || state->cuts.exchanged == 0;
+    return to == 3 || state == nullptr || state->cuts.exchanged.is_zero();
   });
   const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().cut; };
-  uint64_t newest = 0;
+  Timestamp newest;
   for (int i = 0; i < m.keys; ++i) {
     newest = std::max(newest, m.cluster.OnDisk(m.cluster.ReplicasOf(KeyOf(i))[0], KeyOf(i)).seen.Max());
   }
   ASSERT_TRUE(m.cluster.RunUntil([&] { return held(3) > newest; }));
-  ASSERT_EQ(held(1), 0u);
+  ASSERT_EQ(held(1), Timestamp());
 }
 
 // The cut rises on one member after the other, and a change of the members stops it where it is. Who is ahead
@@ -119,7 +119,7 @@ TEST(CasesE, RowsAreFetchedAgainIfTheStableCutRisesWhileTheyAreOnTheirWay) {
     m.cluster.SetFilter([](size_t, size_t, const Message&) { return true; });
     m.cluster.SetDelay([&](size_t, size_t to, const Message& message) {
       const bool page = std::holds_alternative<peer::FetchPageReply>(message.body);
-      return page ? Millis(to == 3 ? page_ms / 2 : page_ms) : Micros{300};
+      return page ? Millis(to == 3 ? page_ms / 2 : page_ms) : Duration(300);
     });
     ASSERT_TRUE(m.cluster.RunUntilMoved(Seconds(600)));
     for (const size_t node : {1, 2, 3}) EXPECT_EQ(m.cluster.RowsOnDisk(node), 200u) << page_ms << " ms";
@@ -164,9 +164,9 @@ TEST(CasesE, ANewReplicaTakesOldRowsFromASourceWithoutACut) {
       if (to != 3) return true;
       if (auto* const page = std::get_if<peer::FetchPageReply>(&message.body)) {
         if (skipped) *page = {.complete = true, .skipped = true};
-        page->cut = 0;
+        page->cut = Timestamp();
       } else if (auto* const rows = std::get_if<peer::CompareRowsReply>(&message.body)) {
-        rows->cut = 0;
+        rows->cut = Timestamp();
       } else {
         return !std::holds_alternative<peer::StoreRow>(message.body);
       }

@@ -105,14 +105,14 @@ TEST(MoveProgressOnDisk, IsSavedTheLessOftenTheMoreRangesThereAre) {
   ScriptedCluster cluster(options);
   cluster.BeginMove(cluster.WithMembers({0, 1, 2, 3}));
   std::set<std::string> saved;
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   while (cluster.moving() && cluster.now() < begun + Seconds(60)) {
     cluster.Run(Millis(1));
     saved.insert(cluster.node(3).engine().Get(Table::kMeta, kMetaMoves).value_or(""));
   }
   ASSERT_FALSE(cluster.moving());
   EXPECT_GT(saved.size(), 3u);
-  EXPECT_LT(saved.size(), static_cast<size_t>((cluster.now() - begun).value / Millis(20).value));
+  EXPECT_LT(saved.size(), static_cast<size_t>((cluster.now() - begun).count() / Millis(20).count()));
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ void ExpectGoneForGood(ScriptedCluster& cluster) {
 }
 
 // By then a cut has risen that all had confirmed before anything was written, if all are there.
-constexpr Micros kSettled = Seconds(20);
+constexpr Duration kSettled = Seconds(20);
 
 // Replica C is away while the key is put, so that the fallback holds a hint for it. Returns the fallback.
 NodeId HintAnOldValue(ScriptedCluster& cluster, const Placed& at) {
@@ -54,10 +54,10 @@ TEST(CasesA, Case1_AHolderOfAnOldHintThatWasAwayForWeeksBringsNothingBack) {
   cluster.Kill(at.fallback);
   cluster.Start(at.c);
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.OnDisk(at.c, "k").empty(); }));
-  const uint64_t old = cluster.OnDisk(at.c, "k").versions.at(0).dot.counter;
+  const Timestamp old = cluster.OnDisk(at.c, "k").versions.at(0).dot.counter;
   cluster.Delete(at.a, {.key = "k", .w = kAll});
   cluster.Run(kSettled);
-  const uint64_t cut = cluster.CutOfAll(at.a);
+  const Timestamp cut = cluster.CutOfAll(at.a);
   const auto expect_held_back = [&](const char* why) {
     for (const size_t replica : {at.a, at.b, at.c}) {
       EXPECT_LT(cluster.CutOfAll(replica), old);
@@ -93,10 +93,10 @@ TEST(CasesA, Case1_AHintThatCannotBeReadHoldsTheStableCutBack) {
       .Corrupt(Table::kHints, MakeHintKey(cluster.node(at.c).id().value, cluster.RowKeyOf("k")));
   cluster.Start(at.c);
   cluster.Start(at.fallback);
-  const uint64_t old = cluster.OnDisk(at.a, "k").versions.at(0).dot.counter;
+  const Timestamp old = cluster.OnDisk(at.a, "k").versions.at(0).dot.counter;
   cluster.Delete(at.a, {.key = "k"});
   cluster.Run(kSettled);
-  const uint64_t cut = cluster.CutOfAll(at.a);
+  const Timestamp cut = cluster.CutOfAll(at.a);
   EXPECT_LT(cut, old);
   cluster.Run(Seconds(600));
   EXPECT_EQ(cluster.CutOfAll(at.a), cut);
@@ -120,14 +120,14 @@ TEST(CasesA, Case1_ACoordinatorThatWasPausedInMidRepairBringsNothingBack) {
     });
     cluster.Put(at.a, {.key = "k", .value = "old"});
     cluster.Run(Seconds(3));
-    const uint64_t cut = cluster.CutOfAll(at.a);
+    const Timestamp cut = cluster.CutOfAll(at.a);
     cluster.SetDelay([&](size_t from, size_t, const Message& message) {
       return from == at.b && std::holds_alternative<peer::FetchReply>(message.body) ? Millis(50)
-                                                                                    : Micros{300};
+                                                                                    : Duration(300);
     });
     cluster.AskLater(coordinator, GetCall{.key = "k", .r = kAll}, [](const CallResult&) {});
     cluster.Run(Millis(10));  // the value was read from one replica, and nothing from another
-    const Micros until = cluster.now() + Seconds(4 * 7 * 60 + 60);
+    const Instant until = cluster.now() + Seconds(4 * 7 * 60 + 60);
     cluster.node(coordinator).PauseUntil(until);
     cluster.Run(Millis(100));
     cluster.Delete(at.a, {.key = "k"});

@@ -40,7 +40,7 @@ sim::SimNode::Copy CopyWithLostWrite(ScriptedCluster& c, const PutCall& put) {
 
 // Nodes 0 and 1 take the next cut, and do not hear that node 2 has taken it, too.
 void RaiseTheCutButNotThatOfAll(ScriptedCluster& c) {
-  const uint64_t cut = c.node(2).DurableCuts().cut;
+  const Timestamp cut = c.node(2).DurableCuts().cut;
   c.SetFilter([cut](size_t from, size_t, const Message& message) {
     const auto* const state = std::get_if<peer::Heartbeat>(&message.body);
     return state == nullptr || from != 2 || state->cuts.cut <= cut;
@@ -65,9 +65,9 @@ TEST(SetBackDisk, RefillsWithoutAWaitForEachRangeThatDiffers) {
   for (int i = 0; i < 200; ++i) PutAndWait(c, KeyOf(i));
   const size_t rows = c.RowsOnDisk(2);
   StartToRefill(c, 2, copy);
-  const Micros begun = c.now();
+  const Instant begun = c.now();
   ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
-  EXPECT_LT((c.now() - begun).value, Seconds(4).value);
+  EXPECT_LT((c.now() - begun).count(), Seconds(4).count());
   EXPECT_EQ(c.RowsOnDisk(2), rows);
 }
 
@@ -111,7 +111,7 @@ TEST(SetBackDisk, ThatIsTooNewToBeNoticedTakesNoCutBeforeItHasExchanged) {
   ScriptedCluster c;
   c.Run(Seconds(25));
   const sim::SimNode::Copy copy = c.node(2).CopyDisk();
-  const uint64_t cut = c.node(2).DurableCuts().cut;
+  const Timestamp cut = c.node(2).DurableCuts().cut;
   RaiseTheCutButNotThatOfAll(c);
   c.SetFilter([](size_t from, size_t to, const Message& message) {
     return !std::holds_alternative<peer::CompareSums>(message.body) || (from != 2 && to != 2);
@@ -287,7 +287,7 @@ TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   const sim::SimNode::Copy copy = CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne});
   RaiseTheCutButNotThatOfAll(c);
   StartToRefill(c, 2, copy);
-  const uint64_t write = c.OnDisk(2, "cart").versions.at(0).dot.counter;
+  const Timestamp write = c.OnDisk(2, "cart").versions.at(0).dot.counter;
   ASSERT_LT(c.CutOfAll(0), write);
   ASSERT_GT(c.core(0).replica().cuts().cut, write);
   ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
@@ -299,7 +299,7 @@ TEST(SetBackDisk, BringsALostWriteBackWhileNoTombstoneWasEverCollected) {
   const sim::SimNode::Copy copy = CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne});
   RaiseTheCutButNotThatOfAll(c);
   StartToRefill(c, 2, copy);
-  ASSERT_EQ(c.CutOfAll(0), 0u);
+  ASSERT_EQ(c.CutOfAll(0), Timestamp());
   ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().refilling(); }));
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 1u) << node;
 }

@@ -151,9 +151,10 @@ TEST_P(PlainWrites, ADeleteRemovesAnAcknowledgedSiblingFromAFasterClock) {
 
 TEST_P(PlainWrites, APutForOneReplicaReadsFirstWhileSomeWriteIsInTheFuture) {
   Record record;
-  ApplyPut(record,
-           {.dot = {PlainActorOf({kStranger, 1}), CounterOfMillis(NowMs() + 3'600'000)}, .value = "milk"},
-           nullptr);
+  ApplyPut(
+      record,
+      {.dot = {PlainActorOf({kStranger, 1}), Timestamp::FromMillis(NowMs() + 3'600'000)}, .value = "milk"},
+      nullptr);
   for (const size_t node : {kB, kC}) c.Inject(node, c.RowKeyOf("cart", keyspace), record);
   c.Run(Seconds(3));
   PutCall tea = PutOf("tea");
@@ -304,7 +305,7 @@ TEST_P(PlainWrites, AGetWritesBackToTheThirdReplicaIfADiskIsFull) {
   ReachOnly(kA, PutOf("tea"));
   c.node(kB).SetDiskFull(true);
   c.Run(Millis(20));
-  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Micros{300}; });
+  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Duration(300); });
   EXPECT_EQ(Read(kA, ReplicaCount{}), Values{"tea"});
   EXPECT_EQ(Read(kC, kOne), Values{"tea"});
 }
@@ -315,7 +316,7 @@ TEST_P(PlainWrites, AGetFindsAnAcknowledgedValueWhileNoDiskAcceptsWrites) {
   deaf.reset();
   for (const size_t node : {kA, kB, kC}) c.node(node).SetDiskFull(true);
   c.Run(Millis(20));
-  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Micros{300}; });
+  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Duration(300); });
   EXPECT_EQ(Read(kA, ReplicaCount{}), Values{"tea"});
 }
 
@@ -337,7 +338,7 @@ TEST_F(ThreeReplicas, InARebalanceAGetAlsoLeavesItsResultOnAMajorityOfTheNewRepl
     return KindOf(message.op) == OpKind::kCall &&
            (store == nullptr || to == kB || (store->repair && message.op != 0));
   });
-  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Micros{300}; });
+  c.SetDelay([](size_t from, size_t, const Message&) { return from == kC ? Millis(50) : Duration(300); });
   EXPECT_EQ(c.Ask(kA, PutOf("tea"), Millis(20)).status.code(), absl::StatusCode::kUnknown);
   EXPECT_EQ(Read(kA, ReplicaCount{}), Values{"tea"});
   EXPECT_EQ(c.RowsOnDisk(kC), 1U);

@@ -61,7 +61,8 @@ TEST_F(PutPageTest, IsRefusedIfOneOfTheRowsIsOnItsWayToTheDisk) {
   cluster.SetFilter([](size_t, size_t, const Message& message) {
     return !std::holds_alternative<peer::StoreRow>(message.body);
   });
-  for (int i = 0; i < 10'000 && cluster.core(0).replica().commits_begun() == 0; ++i) cluster.Run(Micros{100});
+  for (int i = 0; i < 10'000 && cluster.core(0).replica().commits_begun() == 0; ++i)
+    cluster.Run(Duration(100));
   ASSERT_EQ(cluster.RowsOnDisk(0), 0U);
   EXPECT_EQ(Send(), absl::StatusCode::kFailedPrecondition);
   cluster.SetFilter(nullptr);
@@ -72,7 +73,7 @@ TEST_F(PutPageTest, IsRefusedIfOneOfTheRowsIsOnItsWayToTheDisk) {
 TEST_F(PutPageTest, AReplicaMergesItWithWhatItHas) {
   Record record;
   ApplyPut(record,
-           {.dot = {{kStranger, 1}, CounterOfMillis(cluster.node(1).Time().wall_ms)}, .value = "bread"},
+           {.dot = {{kStranger, 1}, Timestamp::FromMillis(cluster.node(1).Time().wall_ms)}, .value = "bread"},
            nullptr, ConflictRule::kSiblings);
   // It arrives between the replica's first probe and the page.
   cluster.SetFilter([&](size_t, size_t to, const Message& message) {

@@ -73,7 +73,7 @@ TEST(CasesF, Case70_EveryCallIsAnsweredWhoeverIsDown) {
         if (!silent) cluster.Kill(node);
       }
       if (silent) Silence(cluster, gone);
-      for (const Micros noticed : {Micros{}, Millis(200)}) {
+      for (const Duration noticed : {Duration{}, Millis(200)}) {
         cluster.Run(noticed);
         const Call calls[] = {PutCall{.key = "k", .value = "v"}, GetCall{.key = "there"},
                               DeleteCall{.key = "k"}, ScanCall{}};
@@ -108,7 +108,7 @@ TEST(CasesF, Case71_OfManyPutsEachIsThereOrWasNotAcknowledged) {
                          if (result.status.ok()) acked->insert(number);
                        });
     }
-    cluster.Run(Micros{static_cast<int64_t>(random() % 3000)});
+    cluster.Run(Duration(static_cast<int64_t>(random() % 3000)));
     cluster.Kill(0);
     cluster.Run(Millis(100));
     for (const int number : *acked) ASSERT_EQ(cluster.Values(1, KeyOf(number), kTwo), Values{"v"}) << number;
@@ -249,7 +249,7 @@ TEST(CasesF, Case77_EachCallIsAnsweredWhenTheNodeItWasHandedToDies) {
           Seconds(1));
     }
     ASSERT_TRUE(cluster.RunUntil([&] { return target.has_value(); }, Seconds(1)));
-    cluster.Run(Micros{static_cast<int64_t>(round) * 20});
+    cluster.Run(Duration(static_cast<int64_t>(round) * 20));
     cluster.Kill(*target);
     EXPECT_TRUE(cluster.RunUntil([&] { return waiting == 0; }, Millis(1100))) << waiting << " wait";
     cluster.SetFilter(nullptr);

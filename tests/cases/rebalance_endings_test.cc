@@ -41,7 +41,7 @@ TEST(RebalanceEnding, TheNewcomerOfAnAbortedJoinReportsNoHealedRow) {
   ScriptedCluster cluster({.nodes = 4, .members = 3});
   const std::string nothing_seen = cluster.Get(0, {.key = "cart"}).context;
   cluster.Put(0, {.key = "cart", .value = "milk", .w = kAll});
-  const uint64_t milk = cluster.OnDisk(0, "cart").versions.at(0).dot.counter;
+  const Timestamp milk = cluster.OnDisk(0, "cart").versions.at(0).dot.counter;
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(0) > milk; }));
   cluster.node(3).Push(ControlMoves{.paused = true});
   cluster.BeginMove(cluster.WithMembers({0, 1, 3}));

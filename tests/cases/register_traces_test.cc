@@ -8,7 +8,7 @@ namespace {
 struct RegisterTraces : testing::Test, Registers {};
 
 TEST_F(RegisterTraces, ABallotIsPromisedOnce) {
-  const uint64_t ballot = BallotIn(0);
+  const Timestamp ballot = BallotIn(0);
   EXPECT_TRUE(Promises(b, ballot));
   EXPECT_FALSE(Promises(b, ballot));
   EXPECT_TRUE(Accepts(b, ballot, "x"));
@@ -16,8 +16,8 @@ TEST_F(RegisterTraces, ABallotIsPromisedOnce) {
 }
 
 TEST_F(RegisterTraces, ACopyBelowAPromiseIsNoAccept) {
-  const uint64_t high = BallotIn(9);
-  const uint64_t low = BallotIn(5);
+  const Timestamp high = BallotIn(9);
+  const Timestamp low = BallotIn(5);
   ASSERT_TRUE(Promises(b, high) && Promises(c, high));
   EXPECT_FALSE(Accepts(b, low, "low") || Accepts(c, low, "low"));
   cluster.Run(Millis(50));
@@ -41,8 +41,7 @@ TEST_F(RegisterTraces, ARefusedConditionWritesNoRowUnlessItIsARetry) {
   cluster.Run(Millis(50));
   int rows_proposed = 0;
   hold = [&](size_t, size_t, const Message& message) {
-    const auto* const propose = std::get_if<peer::Propose>(&message.body);
-    rows_proposed += propose != nullptr && propose->record != nullptr ? 1 : 0;
+    rows_proposed += IsAccept(message) ? 1 : 0;
     return false;
   };
   PutCall if_absent = {.keyspace = "r", .key = "k", .value = "mine", .write_id = {1, 1}};
@@ -64,7 +63,7 @@ TEST_F(RegisterTraces, AConditionIsJudgedByTheDecidedRowAndNotByTheCoordinators)
   cluster.Run(Millis(50));
   const RecordBytes deleted = EncodeRegister({}, BallotIn(1));
   for (const size_t node : {b, c})
-    ASSERT_EQ(Ask(node, {.record = deleted}).result, peer::VoteResult::kGranted);
+    ASSERT_EQ(Ask(node, peer::Accept{.record = deleted}).result, peer::VoteResult::kGranted);
   PutCall if_absent = PutOf("mine");
   if_absent.if_version = 0;
   EXPECT_TRUE(cluster.Ask(a, if_absent).status.ok());
@@ -109,8 +108,8 @@ TEST_F(RegisterTraces, APageFailsIfItCannotDecideARowUnlessItMayBeUnsettled) {
 }
 
 TEST_F(RegisterTraces, APageCommitsARowThatAllHaveButAPromiseMayUndo) {
-  const uint64_t high = BallotIn(9);
-  const uint64_t low = BallotIn(5);
+  const Timestamp high = BallotIn(9);
+  const Timestamp low = BallotIn(5);
   ASSERT_TRUE(Promises(b, high) && Promises(c, high));
   ASSERT_TRUE(Accepts(a, low, "low"));
   EXPECT_FALSE(Accepts(b, low, "low") || Accepts(c, low, "low"));
@@ -121,7 +120,8 @@ TEST_F(RegisterTraces, APageCommitsARowThatAllHaveButAPromiseMayUndo) {
 
 TEST_F(RegisterTraces, APageDecidesADeleteThatOnlyAMinorityHas) {
   Put(a, "old");
-  ASSERT_EQ(Ask(b, {.record = EncodeRegister({}, BallotIn(1))}).result, peer::VoteResult::kGranted);
+  ASSERT_EQ(Ask(b, peer::Accept{.record = EncodeRegister({}, BallotIn(1))}).result,
+            peer::VoteResult::kGranted);
   cluster.Run(Millis(5));
   const std::string shown = ScannedRows(cluster, b);
   CutOff(b);
@@ -131,7 +131,7 @@ TEST_F(RegisterTraces, APageDecidesADeleteThatOnlyAMinorityHas) {
 TEST_F(RegisterTraces, AWriteDoesNotBeginAfterItsTimestampLimit) {
   Put(a, "old");
   PutCall late = PutOf("late");
-  late.timestamp_limit_ms = MillisOfCounter(BallotIn(0)) - 1000;
+  late.timestamp_limit_ms = BallotIn(0).millis() - 1000;
   const CallResult refused = cluster.Ask(b, late);
   EXPECT_EQ(FailureReasonOf(refused.status), FailureReason::kTooLate);
   EXPECT_EQ(Get(a), "old");
@@ -185,24 +185,24 @@ TEST_F(RegisterTraces, ReadsBesideWritesCostNoRoundOfTheirOwn) {
 TEST_F(RegisterTraces, APromiseOutlivesACrash) {
   cluster.node(b).SetCommitMax(Seconds(1));
   for (uint64_t seconds = 100; seconds < 1000; seconds += 100) {
-    const uint64_t ballot = BallotIn(seconds);
+    const Timestamp ballot = BallotIn(seconds);
     ASSERT_TRUE(Promises(b, ballot));
     Restart(b);
-    EXPECT_FALSE(Accepts(b, ballot - kBallotStep, "x"));
+    EXPECT_FALSE(Accepts(b, Timestamp(ballot.bits() - kBallotStep), "x"));
   }
 }
 
 TEST_F(RegisterTraces, AFloorEndsWithTheStableCut) {
   Put(a, "x");
   for (const size_t node : replicas) Restart(node);
-  EXPECT_FALSE(Ask(b, {}).counts);
+  EXPECT_FALSE(Ask(b, peer::Read{}).counts);
   cluster.Run(Seconds(40));
   EXPECT_EQ(Get(a), "x");
   EXPECT_EQ(cluster.core(a).consensus().decided, 0U);
 }
 
 TEST_F(RegisterTraces, WhatWasCollectedStaysDeleted) {
-  const uint64_t before = BallotIn(0);
+  const Timestamp before = BallotIn(0);
   const uint64_t version = Put(a, "x");
   cluster.Delete(a, {.keyspace = "r", .key = "k"});
   ASSERT_TRUE(cluster.RunUntilCollected());
@@ -289,7 +289,7 @@ TEST_F(RegisterTraces, AnAnswerOfAnotherKindIsNone) {
 }
 
 TEST_F(RegisterTraces, APromiseOutlivesAllStoresThatMadeIt) {
-  const uint64_t ballot = BallotIn(1000);
+  const Timestamp ballot = BallotIn(1000);
   hold = [&](size_t, size_t, const Message& message) {
     return std::holds_alternative<peer::Reach>(message.body);
   };
@@ -297,7 +297,7 @@ TEST_F(RegisterTraces, APromiseOutlivesAllStoresThatMadeIt) {
   for (const size_t node : {b, c, a}) {
     LoseStore(node);
     hold = nullptr;
-    EXPECT_EQ(Ask(node, {}).result, peer::VoteResult::kAbstains);
+    EXPECT_EQ(Ask(node, peer::Read{}).result, peer::VoteResult::kAbstains);
     ASSERT_TRUE(GetsVote(node));
     Restart(node);
     EXPECT_FALSE(Promises(node, ballot));
@@ -468,7 +468,7 @@ TEST_F(MovingRegisters, APageNeedsAMajorityOfBothLayouts) {
 TEST_F(MovingRegisters, WhoIsBehindIsRefused) {
   const LayoutMark before = cluster.core(a).mark();
   BeginMove();
-  EXPECT_EQ(Ask(b, {.ballot = BallotIn(1)}, before).result, peer::VoteResult::kOtherLayout);
+  EXPECT_EQ(Ask(b, peer::Prepare{.ballot = BallotIn(1)}, before).result, peer::VoteResult::kOtherLayout);
 }
 
 TEST_F(MovingRegisters, ARoundUnderWayBeginsAnew) {
@@ -497,7 +497,7 @@ TEST_F(MovingRegisters, AConfirmationFromUnderALaterLayoutDoesNotCount) {
 }
 
 TEST_F(MovingRegisters, ANewReplicaInheritsPromises) {
-  const uint64_t ballot = BallotIn(1000);
+  const Timestamp ballot = BallotIn(1000);
   ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));
   BeginMove(/*paused=*/false);
   ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.moving(); }));
@@ -528,7 +528,7 @@ TEST_F(MovingRegisters, ANewReplicaAwaitsTheAnswerOfALeavingVoterThatIsUp) {
 }
 
 TEST_F(MovingRegisters, SoDoesWhoStaysWhenReplicasGetFewer) {
-  const uint64_t ballot = BallotIn(1000);
+  const Timestamp ballot = BallotIn(1000);
   ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));
   Layout next = cluster.view().layout;
   next.keyspaces.back().n = 1;
@@ -545,7 +545,7 @@ TEST_F(MovingRegisters, TheStableCutWaitsForAMemberThatHandsOver) {
   cluster.Run(Millis(5));
   ASSERT_TRUE(
       cluster.RunUntil([&] { return cluster.core(a).steps().synced && cluster.core(b).steps().synced; }));
-  const uint64_t undecided = BallotIn(1);
+  const Timestamp undecided = BallotIn(1);
   ASSERT_TRUE(Accepts(c, undecided, "only here"));
   hold = [](size_t, size_t, const Message& message) {
     const auto* const rows = std::get_if<peer::CompareRows>(&message.body);
@@ -562,7 +562,7 @@ TEST_F(MovingRegisters, ANewReplicaThatLosesItsStoreHasNoVote) {
   BeginMove(/*paused=*/false);
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).steps().synced; }));
   LoseStore(spare);
-  EXPECT_NE(Ask(spare, {}).result, peer::VoteResult::kGranted);
+  EXPECT_NE(Ask(spare, peer::Read{}).result, peer::VoteResult::kGranted);
   ASSERT_TRUE(cluster.RunUntilMoved() && GetsVote(spare));
   CutOff(a);
   EXPECT_EQ(Get(b), "x");

@@ -10,9 +10,10 @@
 
 namespace gyre::cases {
 
+// Also an offer.
 inline bool IsAccept(const Message& message) {
   const auto* const asked = std::get_if<peer::Propose>(&message.body);
-  return asked != nullptr && asked->record != nullptr;
+  return asked != nullptr && asked->record_bytes() > 0;
 }
 
 struct Registers {
@@ -54,23 +55,23 @@ struct Registers {
   }
 
   uint64_t NowMs() { return cluster.node(spare).Time().wall_ms; }
-  uint64_t BallotIn(uint64_t seconds) { return CounterOfMillis(NowMs() + 1000 * seconds); }
-  peer::Vote Ask(size_t node, peer::Propose asked, std::optional<LayoutMark> mark = {}) {
+  Timestamp BallotIn(uint64_t seconds) { return Timestamp::FromMillis(NowMs() + 1000 * seconds); }
+  peer::Vote Ask(size_t node, peer::Propose::Request request, std::optional<LayoutMark> mark = {}) {
     answer = {};
-    asked.row_key = row_key;
     cluster.node(node).Push(FromPeer{cluster.node(node == c ? b : c).id(),
                                      mark.value_or(cluster.core(node).mark()),
-                                     {kOwnOp, std::move(asked)}});
+                                     {kOwnOp, peer::Propose{row_key, std::move(request)}}});
     EXPECT_TRUE(cluster.RunUntil([&] { return answer.op == kOwnOp; }));
     const auto* const stored = std::get_if<peer::StoreReply>(&answer.body);
     return stored == nullptr ? std::get<peer::Vote>(answer.body) : peer::Vote::Of(stored->code);
   }
-  bool Promises(size_t node, uint64_t ballot) {
-    return Ask(node, {.ballot = ballot}).result == peer::VoteResult::kGranted;
+  bool Promises(size_t node, Timestamp ballot) {
+    return Ask(node, peer::Prepare{.ballot = ballot}).result == peer::VoteResult::kGranted;
   }
-  bool Accepts(size_t node, uint64_t ballot, std::string value) {
+  bool Accepts(size_t node, Timestamp ballot, std::string value) {
     const Register state = {.version = FirstVersionOf(ballot), .value = std::move(value)};
-    return Ask(node, {.record = EncodeRegister(state, ballot)}).result == peer::VoteResult::kGranted;
+    return Ask(node, peer::Accept{.record = EncodeRegister(state, ballot)}).result ==
+           peer::VoteResult::kGranted;
   }
 
   void Release() {

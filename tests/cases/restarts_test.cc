@@ -86,7 +86,7 @@ TEST_F(Restarting, AQuickRestartGivesNoTimestampFromTheFuture) {
   cluster.Start(0);
   cluster.Run(Millis(100));
   cluster.Put(0, {.key = "k", .w = kAll});
-  EXPECT_LE(MillisOfCounter(cluster.OnDisk(0, "k").versions.at(0).dot.counter), NowMs());
+  EXPECT_LE(cluster.OnDisk(0, "k").versions.at(0).dot.counter.millis(), NowMs());
 }
 
 TEST_F(Restarting, APutThatHasWaitedBeyondItsDeadlineIsNotBegun) {

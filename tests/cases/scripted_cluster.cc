@@ -11,8 +11,8 @@
 namespace gyre::cases {
 namespace {
 
-constexpr Micros kOnTheWay = {300};
-constexpr Micros kNoticed = Millis(40);
+constexpr Duration kOnTheWay(300);
+constexpr Duration kNoticed = Millis(40);
 
 }  // namespace
 
@@ -38,13 +38,13 @@ ScriptedCluster::ScriptedCluster(Options options) : world_(1, /*tracing=*/false)
 
 // ---- time
 
-void ScriptedCluster::Run(Micros time) {
+void ScriptedCluster::Run(Duration time) {
   world_.RunUntil(world_.now() + time);
   ASSERT_TRUE(world_.ok()) << world_.violations().front();
 }
 
-bool ScriptedCluster::RunUntil(const std::function<bool()>& met, Micros patience) {
-  const Micros end = world_.now() + patience;
+bool ScriptedCluster::RunUntil(const std::function<bool()>& met, Duration patience) {
+  const Instant end = world_.now() + patience;
   while (!met()) {
     if (world_.now() >= end) return false;
     world_.RunUntil(world_.now() + Millis(1));
@@ -94,7 +94,7 @@ bool ScriptedCluster::RunUntilCollected() {
 
 void ScriptedCluster::ExpectEqualReplicas() {
   // What one has collected already the others are about to.
-  uint64_t cut = 0;
+  Timestamp cut;
   for (size_t i = 0; i < size(); ++i)
     if (alive(i)) cut = std::max(cut, core(i).replica().cuts().gc_watermark);
   std::map<std::string, std::vector<std::string>> rows;
@@ -247,7 +247,7 @@ void ScriptedCluster::AwaitLeavers() {
   TellLayouts();
 }
 
-bool ScriptedCluster::RunUntilMoved(Micros patience) {
+bool ScriptedCluster::RunUntilMoved(Duration patience) {
   return RunUntil(
       [this] {
         return !layouts_.cut_rests() && std::ranges::all_of(nodes_, [this](const auto& node) {
@@ -337,7 +337,7 @@ void ScriptedCluster::Sent(sim::SimNode& from, NodeId to, LayoutMark layout, std
       if (KindOf(message.op) == OpKind::kHandoff) ++deliveries_[store->row_key];
     }
     if (!Whole(a, b) || (filter_ && !filter_(a, b, message))) continue;
-    const Micros delay = delay_ ? delay_(a, b, message) : kOnTheWay;
+    const Duration delay = delay_ ? delay_(a, b, message) : kOnTheWay;
     world_.In(delay, [this, a, b, layout, life = nodes_[b]->life(), sent = std::move(message)] {
       if (!Whole(a, b) || nodes_[b]->life() != life) return;
       nodes_[b]->Push(FromPeer{nodes_[a]->id(), layout, sent});
@@ -360,13 +360,13 @@ void ScriptedCluster::Replied(sim::SimNode&, std::vector<Outbox::Reply> replies)
 
 // ---- calls
 
-void ScriptedCluster::AskLater(size_t node, Call call, Done done, Micros timeout) {
+void ScriptedCluster::AskLater(size_t node, Call call, Done done, Duration timeout) {
   const uint64_t ticket = ++last_ticket_;
   waiting_[ticket] = std::move(done);
   nodes_[node]->Push(ClientCall{{ticket}, std::move(call), nodes_[node]->Steady() + timeout});
 }
 
-CallResult ScriptedCluster::Ask(size_t node, Call call, Micros timeout) {
+CallResult ScriptedCluster::Ask(size_t node, Call call, Duration timeout) {
   std::optional<CallResult> answer;
   AskLater(node, std::move(call), [&](const CallResult& result) { answer = result; }, timeout);
   if (!RunUntil([&] { return answer.has_value(); }, timeout + Seconds(1))) {

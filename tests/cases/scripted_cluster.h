@@ -29,7 +29,7 @@ inline constexpr uint64_t kStranger = 77;
 inline constexpr uint64_t kYear2023Ms = 1'700'000'000'000;
 
 inline Dot DotOf(uint64_t number, uint64_t node = kStranger) {
-  return {{node, 1}, CounterOfMillis(kYear2023Ms) + number};
+  return {{node, 1}, Timestamp(Timestamp::FromMillis(kYear2023Ms).bits() + number)};
 }
 
 class ScriptedCluster final : private sim::SimNode::Host {
@@ -44,10 +44,10 @@ class ScriptedCluster final : private sim::SimNode::Host {
   ScriptedCluster() : ScriptedCluster(Options()) {}
   explicit ScriptedCluster(Options options);
 
-  Micros now() const { return world_.now(); }
-  void Run(Micros time);
+  Instant now() const { return world_.now(); }
+  void Run(Duration time);
   // Runs until `met`, which is then true; false when it was not within `patience`.
-  [[nodiscard]] bool RunUntil(const std::function<bool()>& met, Micros patience = Seconds(120));
+  [[nodiscard]] bool RunUntil(const std::function<bool()>& met, Duration patience = Seconds(120));
   // Until no hint is left, nobody fills, and each node's last comparisons found all equal. Fails the test
   // when that takes longer than two minutes, or when replicas of a row differ nevertheless.
   void Quiesce();
@@ -69,7 +69,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   void GiveUp(size_t node, const std::set<size_t>& told = {});
   bool moving() const { return layouts_.moving(); }
   // Runs until the layout before has retired, and what nobody is given any more is dropped.
-  [[nodiscard]] bool RunUntilMoved(Micros patience = Seconds(120));
+  [[nodiscard]] bool RunUntilMoved(Duration patience = Seconds(120));
   // With these tokens for all: hashed, so many each.
   Layout WithMembers(const std::vector<size_t>& members) const;
 
@@ -83,7 +83,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   using Filter = std::function<bool(size_t from, size_t to, const Message& message)>;
   void SetFilter(Filter filter) { filter_ = std::move(filter); }
   // How long each message takes.
-  using Delay = std::function<Micros(size_t from, size_t to, const Message& message)>;
+  using Delay = std::function<Duration(size_t from, size_t to, const Message& message)>;
   void SetDelay(Delay delay) { delay_ = std::move(delay); }
   // Told of each row that became durable, hints left out.
   using Durable = std::function<void(size_t node, const std::string& row_key)>;
@@ -93,8 +93,8 @@ class ScriptedCluster final : private sim::SimNode::Host {
 
   // Calls of clients. Those that return a result run the cluster until it is there.
   using Done = std::function<void(const CallResult& result)>;
-  void AskLater(size_t node, Call call, Done done, Micros timeout = Seconds(2));
-  CallResult Ask(size_t node, Call call, Micros timeout = Seconds(2));
+  void AskLater(size_t node, Call call, Done done, Duration timeout = Seconds(2));
+  CallResult Ask(size_t node, Call call, Duration timeout = Seconds(2));
   // These fail the test when the call fails. A write returns its context.
   std::string Put(size_t node, PutCall put);
   std::string Delete(size_t node, DeleteCall call);
@@ -114,7 +114,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   size_t RowsOnDisk(size_t node, Table table = Table::kRows);
   uint64_t HintsHeld() const;
   // The stable cut that all members held, as far as the node knows.
-  uint64_t CutOfAll(size_t node) const { return core(node).replica().cuts().gc_watermark; }
+  Timestamp CutOfAll(size_t node) const { return core(node).replica().cuts().gc_watermark; }
   // Messages between nodes, so far.
   uint64_t repairs() const { return repairs_; }  // records that read repair or anti-entropy sent
   const std::map<std::string, int>& deliveries() const { return deliveries_; }  // of hints, by row key

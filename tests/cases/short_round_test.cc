@@ -7,8 +7,13 @@
 namespace gyre::cases {
 namespace {
 
-const peer::Propose* ProposalIn(const Message& message) { return std::get_if<peer::Propose>(&message.body); }
-bool IsOffer(const Message& message) { return ProposalIn(message) && ProposalIn(message)->is_offer(); }
+template <typename Request>
+const Request* RequestIn(const Message& message) {
+  const auto* const asked = std::get_if<peer::Propose>(&message.body);
+  return asked == nullptr ? nullptr : std::get_if<Request>(&asked->request);
+}
+bool IsProposal(const Message& message) { return std::holds_alternative<peer::Propose>(message.body); }
+bool IsOffer(const Message& message) { return RequestIn<peer::Offer>(message) != nullptr; }
 
 struct ShortRounds : testing::Test, Registers {
   ShortRounds() {
@@ -46,11 +51,11 @@ struct ShortRounds : testing::Test, Registers {
   // From then on, anti-entropy copies no row.
   static bool IsRepair(const Message& message) { return KindOf(message.op) != OpKind::kCall; }
   // As `Ask` sends it, on the row that `node` has now.
-  peer::Propose OfferTo(size_t node, std::string value) {
+  peer::Offer OfferTo(size_t node, std::string value) {
     const Node& sender = cluster.core(node == c ? b : c);
-    const uint64_t ballot = BallotIn(1);
+    const Timestamp ballot = BallotIn(1);
     return {.ballot = ballot,
-            .known = cluster.OnDisk(node, "k", "r").seen.Highest().counter,
+            .base = cluster.OnDisk(node, "k", "r").seen.Highest().counter,
             .record = EncodeRegister({.version = FirstVersionOf(ballot), .value = std::move(value)}, ballot),
             .token = sender.acceptor().tokens().ReceivedFrom(cluster.node(node).id()),
             .cut = sender.replica().cuts().cut};
@@ -68,7 +73,7 @@ TEST_F(ShortRounds, APutTakesFourMessagesAndAGetTwoAtEachReplica) {
 TEST_F(ShortRounds, APutTakesOneRoundTrip) {
   cluster.SetDelay([](size_t, size_t, const Message&) { return Millis(30); });
   cluster.Run(Seconds(10));
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   Put(b, "x");
   EXPECT_LE(cluster.now() - begun, Millis(70));
 }
@@ -90,15 +95,15 @@ TEST_F(ShortRounds, ARefusedConditionWritesNoRowEvenIfTheRowIsAbsentOrNotInMemor
 
 TEST_F(ShortRounds, AGetAsksTheThirdReplicaIfTheSecondIsLateOrDiffers) {
   for (const size_t silent : {b, c}) {
-    hold = [&](size_t, size_t to, const Message& message) { return to == silent && ProposalIn(message); };
+    hold = [&](size_t, size_t to, const Message& message) { return to == silent && IsProposal(message); };
     for (int get = 0; get < 20; ++get) {
-      const Micros begun = cluster.now();
+      const Instant begun = cluster.now();
       EXPECT_EQ(Get(a), "0");
       EXPECT_LT(cluster.now() - begun, Millis(40));
     }
   }
   hold = [&](size_t, size_t, const Message& message) { return IsRepair(message); };
-  const uint64_t ballot = BallotIn(1);
+  const Timestamp ballot = BallotIn(1);
   ASSERT_TRUE(Accepts(b, ballot, "new") && Accepts(c, ballot, "new"));
   EXPECT_EQ(Get(a), "new");
   EXPECT_EQ(cluster.core(a).consensus().decided, 1U) << "only the first put";
@@ -107,7 +112,7 @@ TEST_F(ShortRounds, AGetAsksTheThirdReplicaIfTheSecondIsLateOrDiffers) {
 TEST_F(ShortRounds, AWriteDoesNotWaitForItsCoordinatorsDisk) {
   cluster.Run(Seconds(2));  // The next promise needs a new reach.
   cluster.node(b).StallDiskUntil(cluster.now() + Seconds(60));
-  const Micros begun = cluster.now();
+  const Instant begun = cluster.now();
   Put(b, "x");
   EXPECT_LT(cluster.now() - begun, Millis(40));
 }
@@ -115,12 +120,12 @@ TEST_F(ShortRounds, AWriteDoesNotWaitForItsCoordinatorsDisk) {
 // Rules 1 and 2.
 TEST_F(ShortRounds, AnOfferOnAStaleBaseIsStoredNowhere) {
   hold = [&](size_t, size_t, const Message& message) { return IsRepair(message); };
-  const uint64_t ballot = BallotIn(0);
+  const Timestamp ballot = BallotIn(0);
   ASSERT_TRUE(Accepts(b, ballot, "10") && Accepts(c, ballot, "10"));
   int offers = 0;
   hold = [&](size_t from, size_t, const Message& message) {
     offers += IsOffer(message) ? 1 : 0;
-    return IsRepair(message) || (from == a && ProposalIn(message) && !IsOffer(message));
+    return IsRepair(message) || (from == a && IsProposal(message) && !IsOffer(message));
   };
   cluster.Run(Millis(100));
   const absl::Status status = cluster.Ask(a, AddOf(1)).status;
@@ -138,10 +143,13 @@ TEST_F(ShortRounds, ARefusedOfferIsFollowedByANewBallot) {
   hold = [&](size_t, size_t, const Message& message) { return IsRepair(message); };
   ASSERT_TRUE(Accepts(b, BallotIn(0), "10"));
   cluster.Run(Millis(100));
-  std::map<uint64_t, std::set<std::string>> rows;
+  std::map<Timestamp, std::set<std::string>> rows;
   hold = [&](size_t from, size_t, const Message& message) {
-    if (const peer::Propose* const sent = ProposalIn(message); sent != nullptr && sent->record != nullptr)
-      rows[BallotOf(sent->record)].insert(*sent->record);
+    const auto note = [&](const auto* sent) {
+      if (sent != nullptr) rows[BallotOf(sent->record)].insert(*sent->record);
+    };
+    note(RequestIn<peer::Offer>(message));
+    note(RequestIn<peer::Accept>(message));
     return IsRepair(message) || from == c;
   };
   EXPECT_EQ(std::get<WriteResult>(cluster.Ask(a, AddOf(1)).result).sum, 11);
@@ -150,17 +158,17 @@ TEST_F(ShortRounds, ARefusedOfferIsFollowedByANewBallot) {
 }
 
 TEST_F(ShortRounds, APeerThatRefusesAnOfferGetsTheRowHoweverLateItsRefusalIs) {
-  for (const Micros delay : {Micros{100}, Millis(10), Millis(100)}) {
-    cluster.SetDelay([&](size_t from, size_t, const Message&) { return from == c ? delay : Micros{500}; });
+  for (const Duration delay : {Duration{100}, Millis(10), Millis(100)}) {
+    cluster.SetDelay([&](size_t from, size_t, const Message&) { return from == c ? delay : Duration(500); });
     hold = [&](size_t, size_t, const Message& message) {
       return IsRepair(message) || std::holds_alternative<peer::Reach>(message.body);
     };
     cluster.node(a).Push(
         FromPeer{cluster.node(c).id(), cluster.core(c).mark(), {0, peer::Reach{.votes = true, .token = 1}}});
     if (delay == Millis(10)) cluster.node(a).SetCommitMax(Millis(50));
-    Put(a, std::to_string(delay.value));
+    Put(a, std::to_string(delay.count()));
     cluster.Run(Millis(200));
-    EXPECT_EQ(ValueOnDisk(c), std::to_string(delay.value));
+    EXPECT_EQ(ValueOnDisk(c), std::to_string(delay.count()));
   }
 }
 
@@ -172,8 +180,8 @@ TEST_F(ShortRounds, AnOfferDoesNotOutliveItsSendersStore) {
   ASSERT_EQ(held.size(), 2U);
   LoseStore(a);
   ASSERT_TRUE(GetsVote(a));
-  ASSERT_LT(cluster.core(b).replica().watermarks().timestamp_floor(),
-            ProposalIn(held[0].second.message)->ballot);
+  ASSERT_LT(cluster.core(b).replica().watermarks().write_bound(),
+            RequestIn<peer::Offer>(held[0].second.message)->ballot);
   Release();
   cluster.Run(Millis(50));
   EXPECT_EQ(ValueOnDisk(b), "0");
@@ -184,8 +192,7 @@ TEST_F(ShortRounds, AnOfferDoesNotOutliveItsSendersStore) {
 TEST_F(ShortRounds, AQuestionRevokesTheTokenEvenIfTheOfferIsAlreadyWaiting) {
   cluster.Run(Seconds(2));
   cluster.node(b).StallDiskUntil(cluster.now() + Millis(50));
-  peer::Propose offer = OfferTo(b, "late");
-  offer.row_key = row_key;
+  const peer::Propose offer = {row_key, OfferTo(b, "late")};
   const NodeId sender = cluster.node(c).id();
   cluster.node(b).Push(FromPeer{sender, cluster.core(c).mark(), {kOwnOp, offer}});
   cluster.Run(Millis(10));
@@ -197,11 +204,11 @@ TEST_F(ShortRounds, AQuestionRevokesTheTokenEvenIfTheOfferIsAlreadyWaiting) {
 
 // Rule 5.
 TEST_F(ShortRounds, ALateOfferDoesNotBringBackACollectedValue) {
-  const peer::Propose before = OfferTo(b, "0");
+  const peer::Offer before = OfferTo(b, "0");
   cluster.Delete(a, {.keyspace = "r", .key = "k"});
   ASSERT_TRUE(cluster.RunUntilCollected());
-  peer::Propose late_offer = OfferTo(b, "0");
-  late_offer.known = before.known;
+  peer::Offer late_offer = OfferTo(b, "0");
+  late_offer.base = before.base;
   late_offer.cut = before.cut;
   EXPECT_EQ(Ask(b, late_offer).result, peer::VoteResult::kOutbid);
   EXPECT_EQ(cluster.RowsOnDisk(b), 0U);
@@ -216,8 +223,7 @@ TEST_F(ShortRounds, NoOfferIsMadeBesideAReplicaThatHasSentNoToken) {
       FromPeer{cluster.node(c).id(), cluster.core(c).mark(), {0, peer::Reach{.votes = true}}});
   int rows_without_prepare = 0;
   hold = [&](size_t, size_t, const Message& message) {
-    const peer::Propose* const sent = ProposalIn(message);
-    rows_without_prepare += sent != nullptr && sent->ballot != 0 && sent->record != nullptr ? 1 : 0;
+    rows_without_prepare += IsOffer(message) ? 1 : 0;
     return std::holds_alternative<peer::Reach>(message.body);
   };
   Put(a, "y");
@@ -229,8 +235,7 @@ TEST_F(ShortRounds, ARoundBecomesOrdinaryIfATokenIsWithdrawnBeforeItsOffer) {
   cluster.node(a).StallDiskUntil(cluster.now() + Millis(5));
   int rows_without_prepare = 0;
   hold = [&](size_t, size_t, const Message& message) {
-    const peer::Propose* const sent = ProposalIn(message);
-    rows_without_prepare += sent != nullptr && sent->ballot != 0 && sent->record != nullptr ? 1 : 0;
+    rows_without_prepare += IsOffer(message) ? 1 : 0;
     return std::holds_alternative<peer::Reach>(message.body);
   };
   PutLater(a, "x");
@@ -244,7 +249,7 @@ TEST_F(ShortRounds, ARoundBecomesOrdinaryIfATokenIsWithdrawnBeforeItsOffer) {
 
 TEST_F(ShortRounds, ARebalanceEndsThemAndRefusesLateOffers) {
   const LayoutMark before = cluster.core(c).mark();
-  const peer::Propose offer = OfferTo(b, "late");
+  const peer::Offer offer = OfferTo(b, "late");
   Layout next = cluster.view().layout;
   next.members[c].id = cluster.node(spare).id();
   std::ranges::sort(next.members, {}, &Member::id);
@@ -265,19 +270,20 @@ TEST_F(ShortRounds, TwoOfFiveReplicasAreNoMajority) {
 }
 
 TEST_F(ShortRounds, ARepeatedOfferIsNeitherStoredNorRefusedForCertain) {
-  const peer::Propose offer = OfferTo(b, "x");
+  const peer::Offer offer = OfferTo(b, "x");
   EXPECT_EQ(Ask(b, offer).result, peer::VoteResult::kGranted);
   EXPECT_EQ(Ask(b, offer).result, peer::VoteResult::kFailed);
 }
 
-// The promise for the offer overflows the table, which raises the floor above the offer's own ballot.
+// The promise for the offer overflows the table, which raises the blanket promise above the offer's own
+// ballot.
 TEST_F(ShortRounds, AnOfferThatIsStoredIsConfirmedEvenIfThePromisesOverflow) {
-  const peer::Propose offer = OfferTo(b, "x");
+  const peer::Offer offer = OfferTo(b, "x");
   const uint32_t keyspace = cluster.view().Keyspace("r")->id;
   const auto promise = [&](int number) {
     const std::string key = std::to_string(10'000 + number) + std::string(4000, 'k');
-    const peer::Propose prepare = {.row_key = MakeRowKey(keyspace, TokenOf(key).value, key),
-                                   .ballot = offer.ballot};
+    const peer::Propose prepare = {MakeRowKey(keyspace, TokenOf(key).value, key),
+                                   peer::Prepare{offer.ballot}};
     cluster.node(b).Push(FromPeer{cluster.node(c).id(), cluster.core(c).mark(), {0, prepare}});
   };
   constexpr int kPromisesThatFit = (16 << 20) / (64 + kRowKeyPrefixBytes + 4005);
@@ -290,11 +296,10 @@ TEST_F(ShortRounds, AnOfferThatIsStoredIsConfirmedEvenIfThePromisesOverflow) {
 
 TEST_F(ShortRounds, OffersDoNotPileUpBehindAHungDisk) {
   cluster.node(b).StallDiskUntil(cluster.now() + Seconds(60));
-  peer::Propose offer = OfferTo(b, std::string(1 << 20, 'v'));
-  offer.row_key = row_key;
+  const peer::Propose offer = {row_key, OfferTo(b, std::string(1 << 20, 'v'))};
   for (OpId op = 1; op <= 64; ++op)
     cluster.node(b).Push(FromPeer{cluster.node(c).id(), cluster.core(c).mark(), {op, offer}});
-  EXPECT_EQ(Ask(b, offer).result, peer::VoteResult::kBusy);
+  EXPECT_EQ(Ask(b, offer.request).result, peer::VoteResult::kBusy);
 }
 
 TEST_F(ShortRounds, AnOfferThatAPeerFailsToConfirmMayHaveBeenStored) {
@@ -330,7 +335,7 @@ TEST_F(ShortRounds, CrowdsThatMeetAtAllReplicasAreEachCountedOnceAndNoneFails) {
         cluster.AskLater(node, PutCall{.keyspace = "r", .key = "k", .delta = 1},
                          [&](const CallResult& result) { ++codes[result.status.code()]; });
       }
-      cluster.Run({burst * 7 % 400});
+      cluster.Run(Duration(burst * 7 % 400));
     }
     cluster.Run(Millis(200));
   }

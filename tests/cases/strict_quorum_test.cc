@@ -66,7 +66,7 @@ TEST_F(StrictQuorum, AWriteIsRefusedWhileTwoReplicasAreDown) {
 
 TEST_F(StrictQuorum, IfTheFallbackHangsTheCoordinatorKeepsTheHint) {
   LoseStoresTo(kFallback);
-  const Micros begun = c.now();
+  const Instant begun = c.now();
   EXPECT_EQ(Put().status, absl::OkStatus());
   EXPECT_LT(c.now() - begun, Millis(100));
   EXPECT_EQ(Hints(), (std::vector<size_t>{1, 0, 0}));

@@ -150,11 +150,13 @@ TEST_P(Retries, OneThatIsOlderThanAllMemoryHasAnUnknownOutcome) {
 
 TEST_P(Retries, OneThatReachedTheReplicasAfterALaterPutIsRememberedToo) {
   const std::string row_key = cluster.RowKeyOf("cart", "k");
-  const uint64_t now = CounterOfMillis(cluster.node(0).Time().wall_ms);
+  const Timestamp now = Timestamp::FromMillis(cluster.node(0).Time().wall_ms);
   for (const uint64_t writer : {2, 1}) {
     Record record;
     ApplyPut(record,
-             {.dot = {{kStranger + writer, 1}, now + writer}, .write_id = {2, writer}, .value = "lost"},
+             {.dot = {{kStranger + writer, 1}, Timestamp(now.bits() + writer)},
+              .write_id = {2, writer},
+              .value = "lost"},
              nullptr);
     for (size_t node = 0; node < 3; ++node) cluster.Inject(node, row_key, record);
   }
@@ -167,13 +169,15 @@ TEST_P(Retries, OneThatReachedTheReplicasAfterALaterPutIsRememberedToo) {
 
 TEST_P(Retries, OneWhoseValueOnlyAStaleReplicaHoldsStaysReplaced) {
   const std::string row_key = cluster.RowKeyOf("bag", "k");
-  const uint64_t now = CounterOfMillis(cluster.node(0).Time().wall_ms);
+  const Timestamp now = Timestamp::FromMillis(cluster.node(0).Time().wall_ms);
   cluster.Kill(1);
   Record record;
-  ApplyPut(record, {.dot = {{kStranger, 1}, now + 1}, .write_id = {3, 1}, .value = "milk"}, nullptr);
+  ApplyPut(record, {.dot = {{kStranger, 1}, now.Next()}, .write_id = {3, 1}, .value = "milk"}, nullptr);
   cluster.Inject(0, row_key, record);
   const CausalContext read = {.seen = record.seen};
-  ApplyPut(record, {.dot = {{kStranger + 1, 1}, now + 2}, .write_id = {3, 2}, .value = "tea"}, &read);
+  ApplyPut(record,
+           {.dot = {{kStranger + 1, 1}, Timestamp(now.bits() + 2)}, .write_id = {3, 2}, .value = "tea"},
+           &read);
   cluster.Inject(2, row_key, record);
 
   const PutCall retry = {.keyspace = "k", .key = "bag", .value = "milk", .write_id = {3, 1}, .retry = true};

@@ -15,7 +15,7 @@ struct VouchedCut : testing::Test {
                   [&](const EngineWrite& fact) { return as_release_0_3 && fact.key == kMetaVouchedCut; });
     ASSERT_TRUE(engine.Apply(facts, Durability::kDisk, "").ok());
   }
-  uint64_t Loaded() {
+  Timestamp Loaded() {
     Node::Config config;
     std::optional<ActorState> actor;
     EXPECT_TRUE(LoadFacts(engine, config, actor).ok());
@@ -25,21 +25,21 @@ struct VouchedCut : testing::Test {
 };
 
 TEST_F(VouchedCut, IsTheStableCutAfterAnUpgrade) {
-  Save({.cut = 50, .excused = 40}, /*as_release_0_3=*/true);
-  EXPECT_EQ(Loaded(), 50u);
+  Save({.cut = Timestamp(50), .excused = Timestamp(40)}, /*as_release_0_3=*/true);
+  EXPECT_EQ(Loaded(), Timestamp(50));
 }
 
 TEST_F(VouchedCut, IsVoidAfterARefillUnderTheReleaseBefore) {
-  Save({.cut = 50, .vouched = 55}, /*as_release_0_3=*/false);
-  EXPECT_EQ(Loaded(), 55u);
-  Save({.cut = 70, .excused = 70}, /*as_release_0_3=*/true);
-  EXPECT_EQ(Loaded(), 0u);
+  Save({.cut = Timestamp(50), .vouched = Timestamp(55)}, /*as_release_0_3=*/false);
+  EXPECT_EQ(Loaded(), Timestamp(55));
+  Save({.cut = Timestamp(70), .excused = Timestamp(70)}, /*as_release_0_3=*/true);
+  EXPECT_EQ(Loaded(), Timestamp());
 }
 
 TEST_F(VouchedCut, IsVoidAfterARebuild) {
-  Save({.vouched = 55}, /*as_release_0_3=*/false);
+  Save({.vouched = Timestamp(55)}, /*as_release_0_3=*/false);
   ASSERT_TRUE(engine.Apply(*FactsToFillAnew(engine), Durability::kDisk, "").ok());
-  EXPECT_EQ(Loaded(), 0u);
+  EXPECT_EQ(Loaded(), Timestamp());
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       [](const CausalContext& context) { return EncodeContext(context, 1, "cart"); },
       [](const CausalContext& context, const std::string& bytes) {
         assert(bytes.size() <= kContextBytesMax);
-        assert(context.seen.Max() <= kCounterMax);
+        assert(context.seen.Max() <= kTimestampMax);
         assert(!DecodeContext(bytes, 2, "cart").ok());
         assert(!DecodeContext(bytes, 1, "card").ok());
       });

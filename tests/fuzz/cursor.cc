@@ -6,7 +6,7 @@
 namespace gyre {
 namespace {
 
-constexpr Now kNow = {.steady = Seconds(1), .wall_ms = 1'700'000'000'000};
+constexpr Now kNow = {.steady = Instant(Seconds(1)), .wall_ms = 1'700'000'000'000};
 constexpr NodeId kSelf{1};
 constexpr uint32_t kDefault = 1;  // the keyspace
 

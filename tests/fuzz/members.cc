@@ -26,7 +26,7 @@ void Live(std::map<std::string, std::string>& disk, uint64_t generation, auto st
   absl::Status status;
   Membership membership(ConfigOf(generation), disk, &status);
   assert(status.ok());
-  Now now = {.steady = Seconds(1), .wall_ms = 1'700'000'000'000};
+  Now now = {.steady = Instant(Seconds(1)), .wall_ms = 1'700'000'000'000};
   MembershipOutbox out;
   const auto settle = [&] {
     for (MembershipOutbox::Persist& each : out.persists) disk[each.key] = std::move(each.value);

@@ -30,8 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view rest = fuzz::Text(data + 2, size - 2);
   const size_t first = std::min<size_t>(data[0], rest.size());
   const CutRecord a = {std::make_shared<const std::string>(fuzz::Sealed(rest.substr(0, first))),
-                       uint64_t{1} << (data[1] % 64)};
-  const CutRecord b = {std::make_shared<const std::string>(fuzz::Sealed(rest.substr(first))), 1 << 10};
+                       Timestamp(uint64_t{1} << (data[1] % 64))};
+  const CutRecord b = {std::make_shared<const std::string>(fuzz::Sealed(rest.substr(first))),
+                       Timestamp(1 << 10)};
   for (const ConflictRule rule : {ConflictRule::kSiblings, ConflictRule::kLastWriteWins}) {
     Check(a, b, rule);
     Check(b, a, rule);

@@ -17,7 +17,7 @@ namespace gyre {
 namespace {
 
 constexpr uint64_t kWallMs = 1'700'000'000'000;
-constexpr Micros kPatience = Seconds(2);  // of each call
+constexpr Duration kPatience = Seconds(2);  // of each call
 
 // Node A of three, and the disk that it believes in.
 class World {
@@ -30,7 +30,8 @@ class World {
     Advance({});
     // So that it may mint.
     Hear(kB, 1,
-         peer::Heartbeat{{.ready = 1}, {.wall_ms = kWallMs, .steady = now_.steady, .echo = now_.steady}});
+         peer::Heartbeat{{.ready = Timestamp(1)},
+                         {.wall_ms = kWallMs, .steady = now_.steady, .echo = now_.steady}});
     Call(PutCall{.key = "cart", .value = "milk"});
     Call(PutCall{.keyspace = "last", .key = "cart", .value = "bread", .write_id = {1, 1}, .retry = true});
     Call(DeleteCall{.key = "cart"});
@@ -60,8 +61,8 @@ class World {
     Step(FromPeer{from, {1}, {op, std::move(body)}});
     Settle();
   }
-  void Advance(Micros time) {
-    now_ = {now_.steady + time, now_.wall_ms + static_cast<uint64_t>(time.value) / 1000};
+  void Advance(Duration time) {
+    now_ = {now_.steady + time, now_.wall_ms + static_cast<uint64_t>(time.count()) / 1000};
     node_.Tick(now_, out_);
     Settle();
   }
@@ -106,7 +107,7 @@ class World {
     }
   }
 
-  Now now_ = {.steady = Seconds(1), .wall_ms = kWallMs};
+  Now now_ = {.steady = Instant(Seconds(1)), .wall_ms = kWallMs};
   Node node_{{.self = kA}, ActorClock(kA.value, std::nullopt)};
   Outbox out_;
   std::map<std::string, RecordBytes> disk_;

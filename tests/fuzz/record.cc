@@ -13,10 +13,11 @@ void Check(const Record& record, const std::string& bytes) {
   assert(record.superseded.capacity() <= bytes.size());
   assert(NewestCounter(bytes) == record.seen.Max());
   assert(CollectibleFrom(bytes) == CollectibleFrom(record));
-  for (const auto& [actor, counter] : record.seen.entries()) assert(SeenCounter(bytes, actor) == counter);
+  for (const auto& [actor, counter] : record.seen.entries())
+    assert(SeenCounter(bytes, actor) == Timestamp(counter));
 
   const RecordBytes whole = std::make_shared<const std::string>(bytes);
-  if (const uint64_t cut = CollectibleFrom(record); cut != kNeverCollectible) {
+  if (const Timestamp cut = CollectibleFrom(record); cut != kNeverCollectible) {
     const RecordBytes left = Collected(whole, cut);
     assert(left != whole);
     assert(left == nullptr || CollectibleFrom(*left) > cut);

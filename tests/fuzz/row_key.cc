@@ -24,7 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (ParseCollectKey(key, row_key)) {
     assert(IsCollectKey(key));
     assert(ParseRowKey(row_key, parts));
-    assert(MakeCollectKey(row_key, 1) > CollectKeyFloor(parts.keyspace, 1));
+    assert(MakeCollectKey(row_key, Timestamp(1)) > CollectKeyFloor(parts.keyspace, Timestamp(1)));
   }
   return 0;
 }

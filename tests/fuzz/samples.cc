@@ -22,7 +22,7 @@
 namespace gyre::fuzz {
 namespace {
 
-constexpr uint64_t kNow = uint64_t{1'700'000'000'000} << kCounterSequenceBits;
+constexpr Timestamp kNow = Timestamp::FromMillis(1'700'000'000'000);
 constexpr Actor kA{1, 1};
 constexpr Actor kB{2, 3};
 constexpr NodeId kOne{1};
@@ -41,9 +41,9 @@ std::string KeyOf(const std::string& key, uint32_t keyspace = 1) {
 
 RecordBytes Shared(const Record& record) { return std::make_shared<const std::string>(EncodeRecord(record)); }
 
-Record OneValue(Actor actor, uint64_t counter) {
+Record OneValue(Actor actor, Timestamp counter) {
   Record record;
-  ApplyPut(record, {.dot = {actor, counter}, .write_id = {1, counter}, .value = "milk"}, nullptr);
+  ApplyPut(record, {.dot = {actor, counter}, .write_id = {1, counter.bits()}, .value = "milk"}, nullptr);
   return record;
 }
 
@@ -52,14 +52,16 @@ Record Siblings() {
   const CausalContext nothing;
   Record record;
   ApplyPut(record, {.dot = {kA, kNow}, .write_id = {3, 4}, .retried = true, .value = "old"}, &nothing);
-  ApplyPut(record, {.dot = {kB, kNow + 1}, .expires_ms = 1'800'000'000'000, .value = "bread"}, nullptr);
-  ApplyPut(record, {.dot = {kA, kNow + 2}, .write_id = {5, 6}, .retried = true, .value = ""}, &nothing);
+  ApplyPut(record, {.dot = {kB, kNow.Next()}, .expires_ms = 1'800'000'000'000, .value = "bread"}, nullptr);
+  ApplyPut(record,
+           {.dot = {kA, Timestamp(kNow.bits() + 2)}, .write_id = {5, 6}, .retried = true, .value = ""},
+           &nothing);
   return record;
 }
 
 Record Tombstone() {
   Record record = OneValue(kA, kNow);
-  ApplyDelete(record, {kB, kNow + 1}, {.seen = record.seen});
+  ApplyDelete(record, {kB, kNow.Next()}, {.seen = record.seen});
   return record;
 }
 
@@ -81,10 +83,11 @@ void Storage() {
   Write("row_key", "beginning-of-hint", "\xff\xff\xff\xff\x01");
   const VersionVector seen = Siblings().seen;
   Write("context", "seen", EncodeContext({.seen = seen}, 1, "cart"));
-  Write("context", "own", EncodeContext({.seen = seen, .own = {{{kB, kNow + 9}, {1, 2}}}}, 1, "cart"));
+  Write("context", "own",
+        EncodeContext({.seen = seen, .own = {{{kB, Timestamp(kNow.bits() + 9)}, {1, 2}}}}, 1, "cart"));
   Write("context", "other-key", EncodeContext({.seen = seen}, 1, "card"));
   Write("meta", "actor", EncodeActorState({.incarnation = 7, .leased_counter = kNow, .clean = true}));
-  Write("meta", "cut", EncodeCutMarks({.confirmed = kNow, .cut = kNow - 1}));
+  Write("meta", "cut", EncodeCutMarks({.confirmed = kNow, .cut = kNow.Previous()}));
   ChunkWriter chunk(kChunkRowsMin);
   chunk.Add(MakeRowKey(1, 2, "a"), records[1]);
   chunk.Add(MakeRowKey(1, 3, "b"), records[2]);

@@ -8,19 +8,19 @@ namespace {
 
 TEST(IsolationWatch, FailsFiveSecondsAfterTheLastPeerAndRecoversAtOnce) {
   IsolationWatch watch;
-  EXPECT_EQ(watch.Look(Seconds(10), 3, true), absl::OkStatus());
-  EXPECT_EQ(watch.Look(Millis(14'999), 3, false), absl::OkStatus());
-  EXPECT_EQ(watch.Look(Seconds(15), 3, false).code(), absl::StatusCode::kUnavailable);
-  EXPECT_EQ(watch.Look(Seconds(16), 3, true), absl::OkStatus());
+  EXPECT_EQ(watch.Look(Instant(Seconds(10)), 3, true), absl::OkStatus());
+  EXPECT_EQ(watch.Look(Instant(Millis(14'999)), 3, false), absl::OkStatus());
+  EXPECT_EQ(watch.Look(Instant(Seconds(15)), 3, false).code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(watch.Look(Instant(Seconds(16)), 3, true), absl::OkStatus());
 }
 
 TEST(IsolationWatch, FailsAfterAStartUntilAPeerIsReached) {
-  EXPECT_EQ(IsolationWatch().Look(Seconds(1), 3, false).code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(IsolationWatch().Look(Instant(Seconds(1)), 3, false).code(), absl::StatusCode::kUnavailable);
 }
 
 TEST(IsolationWatch, SmallerClustersNeedNoPeer) {
   for (const size_t members : {1U, 2U})
-    EXPECT_EQ(IsolationWatch().Look(Seconds(60), members, false), absl::OkStatus());
+    EXPECT_EQ(IsolationWatch().Look(Instant(Seconds(60)), members, false), absl::OkStatus());
 }
 
 }  // namespace

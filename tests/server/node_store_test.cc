@@ -47,7 +47,8 @@ class NodeStoreTest : public testing::Test {
     ASSERT_TRUE(store.Commit({}, facts, Durability::kDisk).ok());
     for (int i = 0; i < kRows; ++i) {
       Record record;
-      ApplyPut(record, {.dot = {{1, 0}, 100 + static_cast<uint64_t>(i)}, .value = std::string(500, 'v')},
+      ApplyPut(record,
+               {.dot = {{1, 0}, Timestamp(100 + static_cast<uint64_t>(i))}, .value = std::string(500, 'v')},
                nullptr);
       const RowWrite write{RowKeyOf(i), nullptr, Bytes(EncodeRecord(record))};
       ASSERT_TRUE(store.Commit({&write, 1}, {}, Durability::kMemory).ok());
@@ -144,7 +145,8 @@ TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
     const absl::StatusOr<NodeStore> opened = Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
     const EngineWrite facts[] = {
-        {Table::kMeta, std::string(kMetaStableCut), Bytes(EncodeCutMarks({.confirmed = 7, .cut = 5}))},
+        {Table::kMeta, std::string(kMetaStableCut),
+         Bytes(EncodeCutMarks({.confirmed = Timestamp(7), .cut = Timestamp(5)}))},
         {Table::kMeta, std::string(kMetaMoves), Bytes(EncodeMoveState(HalfFetched()))}};
     ASSERT_TRUE(opened->engine->Apply(facts, Durability::kDisk, "").ok());
   }
@@ -164,8 +166,8 @@ TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
               FirstIncarnationOf(number));
     const absl::StatusOr<CutMarks> marks = DecodeCutMarks(*opened->engine->Get(Table::kMeta, kMetaStableCut));
     ASSERT_TRUE(marks.ok());
-    EXPECT_EQ(marks->confirmed, 7u) << "a promise";
-    EXPECT_EQ(marks->cut, 0u);
+    EXPECT_EQ(marks->confirmed, Timestamp(7)) << "a promise";
+    EXPECT_EQ(marks->cut, Timestamp());
     EXPECT_EQ(*DecodeMoveState(*opened->engine->Get(Table::kMeta, kMetaMoves)), FetchesAgain());
     EXPECT_FALSE(damage_.behind());
     EXPECT_EQ(damage_.outlived(), 1'700'000'000'000u);

@@ -12,7 +12,7 @@ class RecorderTest : public testing::Test {
   using Lasting = std::map<std::string, uint64_t>;
 
   v1::NodeStatsReply LookAt(int64_t second) {
-    const Now now = {Seconds(second), static_cast<uint64_t>(second) * 1000};
+    const Now now = {Instant(Seconds(second)), static_cast<uint64_t>(second) * 1000};
     recorder_.Look(metrics_, now);
     v1::NodeStatsRequest request;
     request.set_history_after_ms(0);

@@ -67,7 +67,9 @@ class Scrubs : public testing::Test, public Clock {
   bool FindsDamage() {
     return Soon([&] { return !damage_.first().ok(); });
   }
-  Now Read() override { return {.steady = Millis(static_cast<int64_t>(now_ms_)), .wall_ms = now_ms_}; }
+  Now Read() override {
+    return {.steady = Instant(Millis(static_cast<int64_t>(now_ms_))), .wall_ms = now_ms_};
+  }
 
   std::atomic<uint64_t> now_ms_ = 1000;
   uint64_t rate_ = Headroom::kRateMax;
@@ -208,9 +210,10 @@ TEST_F(Scrubs, HealedRowsAreLoggedOnceAMinuteAndCountedAcrossRebuilds) {
   spdlog::set_default_logger(
       std::make_shared<spdlog::logger>("test", std::make_shared<spdlog::sinks::ostream_sink_mt>(log)));
   HealedRows healed(damage_);
-  for (int second = 0; second <= 61; ++second) healed.Look(static_cast<uint64_t>(second), Seconds(second));
+  for (int second = 0; second <= 61; ++second)
+    healed.Look(static_cast<uint64_t>(second), Instant(Seconds(second)));
   EXPECT_THAT(log.str(), testing::MatchesRegex("[^\n]*error[^\n]* lost 1 [^\n]*\n[^\n]* lost 60 [^\n]*\n"));
-  HealedRows(damage_).Look(4, Seconds(62));
+  HealedRows(damage_).Look(4, Instant(Seconds(62)));
   spdlog::set_default_logger(usual);
   EXPECT_EQ(damage_.healed(), 65u);
 }

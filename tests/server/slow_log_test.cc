@@ -89,15 +89,15 @@ TEST(CallMeter, CountsByOperationCodeAndQuorum) {
   CallMeter meter(metrics, state);
   std::vector<Outbox::Reply> replies(4);  // the last: to an operator who waited for a repair
   replies[0].operation = Operation::kPut;
-  replies[0].arrived = Millis(10);
+  replies[0].arrived = Instant(Millis(10));
   replies[1].operation = Operation::kGet;
   replies[1].quorum = ReplicaCount::How::kAll;
   replies[1].result.status = absl::UnavailableError("");
-  replies[1].arrived = Millis(12);
+  replies[1].arrived = Instant(Millis(12));
   replies[2].operation = Operation::kGet;
   replies[2].result.result = GetResult{.values = {{.value = "a"}, {.value = "b"}}};
-  replies[2].arrived = Millis(13);
-  meter.Note(replies, Millis(13));
+  replies[2].arrived = Instant(Millis(13));
+  meter.Note(replies, Instant(Millis(13)));
   const auto values = metrics.Values();
   EXPECT_EQ(values.at("gyre_requests_total{code=\"OK\",operation=\"put\",quorum=\"default\"}"), 1);
   EXPECT_EQ(values.at("gyre_requests_total{code=\"OK\",operation=\"get\",quorum=\"default\"}"), 1);

@@ -227,7 +227,7 @@ void AnyCommand::LimitMoves(uint64_t bytes_per_second) {
 }
 
 bool AnyCommand::Run(SimNode& at, LayoutChange::What what, const char* name) {
-  constexpr Micros kTimeout = Seconds(5);
+  constexpr Duration kTimeout = Seconds(5);
   const auto answer = std::make_shared<std::optional<absl::Status>>();
   cluster_.Control(at).Change(std::move(what), kTimeout,
                               [answer](const absl::Status& status) { *answer = status; });

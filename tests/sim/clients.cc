@@ -10,7 +10,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kThink = Millis(60);
+constexpr Duration kThink = Millis(60);
 constexpr int kOutstandingMax = 3;
 constexpr int kAttemptsMax = 4;
 
@@ -47,13 +47,14 @@ void Clients::MemberLeaves(NodeId node, bool leaves) {
 }
 
 // History::Read::leavers, for a call that began at `since`.
-std::vector<Micros> Clients::LeaversOf(const Key& key, Micros since) const {
+std::vector<Instant> Clients::LeaversOf(const Key& key, Instant since) const {
   const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
   const std::string row_key = MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name);
-  std::vector<Micros> leavers;
+  std::vector<Instant> leavers;
   for (const auto& [node, left_at] : left_at_) {
     if (left_at && *left_at < since) continue;
-    if (const std::optional<Micros> at = cluster_.ledger().LastHandled(node, row_key)) leavers.push_back(*at);
+    if (const std::optional<Instant> at = cluster_.ledger().LastHandled(node, row_key))
+      leavers.push_back(*at);
   }
   return leavers;
 }
@@ -67,16 +68,18 @@ void Clients::DoubtOwnWrites() {
   }
 }
 
-void Clients::Begin(Micros end) {
+void Clients::Begin(Instant end) {
   for (const auto& client : clients_) {
-    world_.In(world_.random().Between({0}, kThink), [this, each = client.get(), end] { Act(*each, end); });
+    world_.In(world_.random().Between(Duration(0), kThink),
+              [this, each = client.get(), end] { Act(*each, end); });
   }
 }
 
-void Clients::Act(Client& client, Micros end) {
+void Clients::Act(Client& client, Instant end) {
   Random& random = world_.random();
   if (world_.now() >= end) return;
-  world_.In(random.Between({0}, world_.Slowly(kThink + kThink)), [this, &client, end] { Act(client, end); });
+  world_.In(random.Between(Duration(0), world_.Slowly(kThink + kThink)),
+            [this, &client, end] { Act(client, end); });
   if (client.outstanding >= kOutstandingMax) return;
   const Key key = {keyspaces_[random.Below(keyspaces_.size())], AnyKey()};
   const uint64_t dice = random.Below(100);
@@ -129,7 +132,7 @@ int Clients::Replicas(const std::string& keyspace) const {
 }
 
 GroupCall Clients::CallAt(const std::string& keyspace, const std::string& region,
-                          const std::optional<ReplicaCount>& asked, bool write, Micros start) const {
+                          const std::optional<ReplicaCount>& asked, bool write, Instant start) const {
   const KeyspaceSpec& spec = **FindKeyspace(cluster_.view(), keyspace);
   return {spec.id, region, asked.value_or(write ? spec.w : spec.r), start};
 }
@@ -150,7 +153,7 @@ bool Clients::Meets(const GroupCall& read, EventId write) const {
 }
 
 // An older copy that nobody has noticed answers without writes that it confirmed.
-int Clients::Promised(int r, bool after_all, Micros start) const {
+int Clients::Promised(int r, bool after_all, Instant start) const {
   if (after_all) return r;
   return strict_ ? std::max(r - cluster_.UnnoticedCopiesSince(start), 0) : 0;
 }
@@ -233,13 +236,13 @@ int Clients::Lasting(EventId write, const WriteResult& written) const {
 
 void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   history_.Attempt(id);
-  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
+  const Duration timeout = world_.random().Between(Millis(200), Seconds(2));
   std::optional<ReplicaCount> asked;
   VisitWrite(call, [&](auto& write) {
     asked = write.w;
     if (write.stamp_ms == 0) return;
     const uint64_t from_ms = std::max(static_cast<uint64_t>(world_.wall_ms()), write.timestamp_limit_ms);
-    write.timestamp_limit_ms = from_ms + static_cast<uint64_t>(timeout.value / 3000);
+    write.timestamp_limit_ms = from_ms + static_cast<uint64_t>(timeout.count() / 3000);
   });
   const Key key = history_.event(id).key;
   writes_[id] = CallAt(key.keyspace, client.region, asked, true, history_.event(id).start);
@@ -373,8 +376,8 @@ void Clients::Explain(History::Read& read, const GroupCall& call) {
 void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good,
                   const std::function<void()>& then) {
   if (client != nullptr) ++client->outstanding;
-  const Micros start = world_.now();
-  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
+  const Instant start = world_.now();
+  const Duration timeout = world_.random().Between(Millis(200), Seconds(2));
   const std::string region = client != nullptr ? client->region : "";
   const size_t node = good == nullptr ? cluster_.AnyNodeIn(region) : cluster_.AnyLivingIn(region);
   const auto done = [this, client, key, r, good, start, then, node](const CallResult* result) {

@@ -19,7 +19,7 @@ class Clients {
   Clients(World& world, Cluster& cluster, size_t clients);
 
   // Every client acts now and then until `end`.
-  void Begin(Micros end);
+  void Begin(Instant end);
   // Reads every key that was ever written, from all replicas of it. `read` counts the good answers.
   void ReadAll(size_t& read);
   // Deletes about half of the keys that were ever written, on all their replicas.
@@ -42,7 +42,7 @@ class Clients {
   struct Scan {
     ScanCall call;
     std::string region;
-    Micros start;
+    Instant start;
     std::map<std::string, std::vector<std::string>> rows;
 
     bool Covers(const std::string& key) const {
@@ -51,7 +51,7 @@ class Clients {
     }
   };
 
-  void Act(Client& client, Micros end);
+  void Act(Client& client, Instant end);
   void Write(Client& client, const Key& key, bool is_delete, const Claims* context);
   void Attempt(Client& client, EventId event, Call call, size_t node);
   void Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good,
@@ -74,19 +74,19 @@ class Clients {
   // Whether a read that ends now must meet that write, with regions.
   bool Meets(const GroupCall& read, EventId write) const;
   GroupCall CallAt(const std::string& keyspace, const std::string& region,
-                   const std::optional<ReplicaCount>& asked, bool write, Micros start) const;
+                   const std::optional<ReplicaCount>& asked, bool write, Instant start) const;
   std::optional<ReplicaCount> MaybeCount(const Key& key);
   int Needed(const std::string& keyspace, const GroupCall& call) const;
   // The W of that write, or the W that it would have had by its keyspace.
   int NeededFor(EventId write, bool usual = false) const;
   int Replicas(const std::string& keyspace) const;
   // How many replicas a read of `r` may be held to: without strict quorums none, until all is calm.
-  int Promised(int r, bool after_all, Micros start) const;
+  int Promised(int r, bool after_all, Instant start) const;
   // How many copies stay of a write that was acknowledged.
   int Lasting(EventId write, const WriteResult& written) const;
   Outcome Judge(const CallResult* result);
   void DoubtOwnWrites();
-  std::vector<Micros> LeaversOf(const Key& key, Micros since) const;
+  std::vector<Instant> LeaversOf(const Key& key, Instant since) const;
 
   World& world_;
   Cluster& cluster_;
@@ -99,7 +99,7 @@ class Clients {
   std::map<EventId, GroupCall> writes_;
   std::set<EventId> on_primaries_;  // These were acknowledged at their first attempt, and by no fallback.
   uint64_t written_ = 0;
-  std::map<NodeId, std::optional<Micros>> left_at_;  // nullopt: that member has yet to hand over.
+  std::map<NodeId, std::optional<Instant>> left_at_;  // nullopt: that member has yet to hand over.
   bool all_expired_ = false;
 };
 

@@ -11,9 +11,9 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kNoticeEvery = Millis(40);
-constexpr Micros kAnswerSlack = Millis(300);
-constexpr Micros kForgetfulRetry = Millis(200);
+constexpr Duration kNoticeEvery = Millis(40);
+constexpr Duration kAnswerSlack = Millis(300);
+constexpr Duration kForgetfulRetry = Millis(200);
 
 KeyspaceSpec DrawKeyspace(Random& random, const std::string& name, int nodes, ConflictRule rule) {
   KeyspaceSpec keyspace = {.name = name,
@@ -55,7 +55,7 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
   if (more_changes) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   if (first < 3) weather_.layout_change = {};
   if (more_changes && first >= 3) ++nodes;
-  if (weather_.layout_change != Micros{})
+  if (weather_.layout_change != Duration())
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
 
   std::vector<FirstMember> members;
@@ -119,7 +119,7 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
 Ticket Cluster::Ask(Question question) {
   const uint64_t ticket = ++last_ticket_;
   SimNode& node = *nodes_[question.node];
-  const Micros timeout = question.timeout;
+  const Duration timeout = question.timeout;
   if (question.judged) ledger_.Asked(question.call);
   Waiting& waiting = waiting_[ticket] = {.node = &node, .life = node.life(), .question = std::move(question)};
   if (!node.alive() || IsDead(node.id())) {
@@ -128,7 +128,7 @@ Ticket Cluster::Ask(Question question) {
     waiting.answered = true;
     return {ticket};
   }
-  world_.In(world_.random().Between({50}, {500}), [this, ticket, timeout] {
+  world_.In(world_.random().Between(Duration(50), Duration(500)), [this, ticket, timeout] {
     Waiting& asked = waiting_.at(ticket);
     if (asked.node->life() != asked.life || !asked.node->alive()) return Finish(ticket, nullptr);
     Call call = asked.question.call;
@@ -193,7 +193,7 @@ void Cluster::Replied(SimNode& from, std::vector<Outbox::Reply> replies) {
       world_.Add(Count::kLost);
       continue;  // CheckAnswered tells the client
     }
-    world_.In(world_.random().Between({50}, {500}),
+    world_.In(world_.random().Between(Duration(50), Duration(500)),
               [this, ticket, result = std::move(reply.result)] { Finish(ticket, &result); });
   }
 }
@@ -215,9 +215,10 @@ void Cluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Mess
   if (Overflows(from, *nodes_[b])) return world_.Add(Count::kLost, batch.size());
   const auto send = [&](std::vector<Message> what) {
     const bool slow = !healed_ && random.Chance(weather_.slow);
-    const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(2));
-    const Micros on_wire = healed_ ? Micros{} : link(a, b).wire.Carry(world_.now(), what);
-    const Micros across = sites_.Carry(world_.now(), from.region(), nodes_[b]->region(), what);
+    const Duration delay =
+        slow ? random.Between(Duration(100), weather_.slow_max) : random.Skewed(Duration(100), Millis(2));
+    const Duration on_wire = healed_ ? Duration() : link(a, b).wire.Carry(world_.now(), what);
+    const Duration across = sites_.Carry(world_.now(), from.region(), nodes_[b]->region(), what);
     world_.In(delay + on_wire + across,
               [this, &from, b, layout, shared = std::make_shared<std::vector<Message>>(std::move(what))] {
                 Deliver(from, b, layout, *shared);
@@ -276,13 +277,13 @@ void Cluster::Crash(size_t index, Store store) {
   CrashFor(index, store, world_.random().Skewed(Millis(5), world_.Slowly(Seconds(4))));
 }
 
-void Cluster::CrashFor(size_t index, Store store, Micros time) {
+void Cluster::CrashFor(size_t index, Store store, Duration time) {
   if (!nodes_[index]->alive()) return;
   Stop(index, store);
   StartLater(index, time);
 }
 
-void Cluster::StartLater(size_t index, Micros time) {
+void Cluster::StartLater(size_t index, Duration time) {
   world_.In(time, [this, index] {
     if (!nodes_[index]->alive()) Start(index);
   });
@@ -384,9 +385,9 @@ void Cluster::Mend(const std::vector<std::pair<size_t, size_t>>& cut) {
   for (const auto& [a, b] : cut) link(a, b).cut = false;
 }
 
-void Cluster::Repeat(Micros mean, Micros end, const std::function<void()>& what) {
-  if (mean == Micros{}) return;
-  const Micros next = world_.now() + world_.random().Between({1}, world_.Slowly(mean + mean));
+void Cluster::Repeat(Duration mean, Instant end, const std::function<void()>& what) {
+  if (mean == Duration()) return;
+  const Instant next = world_.now() + world_.random().Between(Duration(1), world_.Slowly(mean + mean));
   if (next >= end) return;
   world_.At(next, [this, mean, end, what] {
     what();
@@ -394,7 +395,7 @@ void Cluster::Repeat(Micros mean, Micros end, const std::function<void()>& what)
   });
 }
 
-void Cluster::BeginFaults(Micros end) {
+void Cluster::BeginFaults(Instant end) {
   Random& random = world_.random();
   world_.In(Seconds(1), [this] { MaybeKeepOneAway(); });  // by then all know its version
   if (weather_.far_node) {
@@ -404,7 +405,7 @@ void Cluster::BeginFaults(Micros end) {
   }
   if (random.Chance(0.15)) {  // An upgrade is under way at first, or a node goes back in the end.
     const size_t old = AnyNode();
-    const Micros change = world_.now() + random.Between({0}, end - world_.now());
+    const Instant change = world_.now() + random.Between(Duration(0), end - world_.now());
     const bool goes_back = random.Chance(0.3);
     world_.At(goes_back ? change : world_.now(), [this, old] {
       if (!healed_) RunOldVersion(*nodes_[old]);
@@ -423,11 +424,12 @@ void Cluster::BeginFaults(Micros end) {
   if (weather_.disk_lost && nodes_.size() > 1) {
     store_to_lose_ = true;  // then, or earlier while data moves (ChangeMembers)
                             // Early, for it may have to wait its turn.
-    world_.At(random.Between({0}, {end.value / 2}), [this] { LoseStore(AnyNode()); });
+    world_.At(Instant(random.Between(Duration(0), end.time_since_epoch() / 2)),
+              [this] { LoseStore(AnyNode()); });
   }
   if (weather_.rot && nodes_.size() > 1) {
     // Early, for it may have to wait its turn, and no disk rots after a lasting loss.
-    world_.At(random.Between({0}, {end.value / 8}), [this] { Rot(AnyNode()); });
+    world_.At(Instant(random.Between(Duration(0), end.time_since_epoch() / 8)), [this] { Rot(AnyNode()); });
   }
   Repeat(weather_.partition, end, [this] { Partition(); });
   Repeat(weather_.pause, end, [this, &random] {
@@ -438,7 +440,7 @@ void Cluster::BeginFaults(Micros end) {
     const int64_t jump = static_cast<int64_t>(random.Below(static_cast<uint64_t>(2 * most))) - most;
     // Where one clock alone is wild, the time of most members stays right, and locks must be whole.
     const size_t any = AnyNode();
-    SimNode& node = *nodes_[weather_.clock_jump.value % 2 == 1 ? 0 : any];
+    SimNode& node = *nodes_[weather_.clock_jump.count() % 2 == 1 ? 0 : any];
     world_.Add(Count::kClockJumps);
     world_.Trace(node.name(), [&] { return "clock jumps by " + std::to_string(jump) + " ms"; });
     node.JumpWallClock(jump);

@@ -33,7 +33,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   struct Question {
     size_t node = 0;
     Call call;
-    Micros timeout;
+    Duration timeout = {};
     std::function<void(const CallResult&)>
         answered;  // at the moment the node answers: what is durable now counts
     std::function<void(const CallResult*)> done;  // once, later: nullptr when the client will never know
@@ -50,7 +50,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void OnRowDurable(std::function<void(const SimNode&, const RowCommit&)> told) {
     row_durable_ = std::move(told);
   }
-  void BeginFaults(Micros end);
+  void BeginFaults(Instant end);
   void Heal();
   // A violation unless a majority of stores may be lost.
   void AcceptLoss(NodeId closed);
@@ -77,16 +77,16 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // That loss, of so many members, and at most of all but one. A member is set back to its newest copy.
   void Strike(Loss loss, size_t members);
   // Now and then, while faults go on: a strike within that time.
-  void MaybeStrike(Micros within);
+  void MaybeStrike(Duration within);
   void CopyDisks();
   bool IsGone(NodeId node) const { return gone_[IndexOf(node)]; }
   bool IsDead(NodeId node) const { return dead_.contains(IndexOf(node)); }
   bool struck() const { return struck_; }
   bool only_deaths() const { return !store_damaged_; }  // no store was lost, rebuilt or set back
   // How many nodes have run on an older copy since then without knowing it.
-  int UnnoticedCopiesSince(Micros start) const;
+  int UnnoticedCopiesSince(Instant start) const;
   // The cut that a node's rows are good for.
-  uint64_t CutOnDisk(SimNode& node) { return node.DurablyFills() ? 0 : node.DurableCuts().cut; }
+  Timestamp CutOnDisk(SimNode& node) { return node.DurablyFills() ? Timestamp() : node.DurableCuts().cut; }
   // A violation unless each copy that a member can tell from its stable cut was noticed.
   void CheckCopiesNoticed();
   // Starts a node with an empty disk.
@@ -104,7 +104,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // nothing.
   std::array<const View*, 2> KnownViews() const { return {view_.get(), complete_.get()}; }
 
-  bool ever_lost() const { return last_loss_at_ != Micros{}; }
+  bool ever_lost() const { return last_loss_at_ != Instant(); }
   // It neither refills, nor runs on an older copy.
   bool IsFull(NodeId node);
   // Its store was lost, rebuilt or set back. That ends when it is full, and has erased all rows that have
@@ -194,9 +194,9 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Removed(SimNode& node) override;
   void MayBeStopped(SimNode& node) override;
   void OlderCopy(SimNode& node) override;
-  void OfferSeen(const peer::Propose& offer) override {
+  void OfferSeen(const std::string& row_key, const peer::Offer& offer) override {
     world_.Add(Count::kOffers);
-    invariants_.OfferSeen(offer);
+    invariants_.OfferSeen(row_key, offer);
   }
   void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) override {
     invariants_.RecordSeen(node, row_key, record);
@@ -226,8 +226,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Start(size_t node);
   enum class Store : uint8_t { kStays, kIsLost, kIsRebuilt };
   void Crash(size_t index, Store store = Store::kStays);
-  void CrashFor(size_t index, Store store, Micros time);
-  void StartLater(size_t index, Micros time);
+  void CrashFor(size_t index, Store store, Duration time);
+  void StartLater(size_t index, Duration time);
   void Stop(size_t index, Store store);
   bool AllKnowTheirVotes();
   void LoseStore(size_t index);
@@ -244,14 +244,14 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Regions: regions/cluster_regions.cc.
   Layout DrawRegions(const Layout& plain, int& nodes);
   size_t AnyOfRegion(const std::string& region, bool members_first);
-  void BeginRegionFaults(Micros end);
+  void BeginRegionFaults(Instant end);
   bool Overflows(const SimNode& from, const SimNode& to);
   std::optional<MemberChanges> DrawChangesWithRegions(const Layout& layout, const std::vector<NodeId>& spare);
   void CountRebalance(const View& before, const View& after);  // It has ended.
   void CountAnswer(const SimNode& node, const Call& call, const CallResult& result);
   // Lasting losses: cluster_losses.cc.
   void DrawLosses(bool surely);
-  void BeginLosses(Micros end);
+  void BeginLosses(Instant end);
   std::vector<size_t> DrawVictims();
   void Inflict(Loss loss, size_t index);
   void Kill(size_t index);
@@ -267,7 +267,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void NoticeLinks();
   void NoticeLink(size_t a, size_t b);
   bool Reachable(size_t a, size_t b);
-  void Repeat(Micros mean, Micros end, const std::function<void()>& what);
+  void Repeat(Duration mean, Instant end, const std::function<void()>& what);
   size_t AnyNode() { return world_.random().Below(nodes_.size()); }
   size_t IndexOf(NodeId id) const { return by_id_.at(id); }
   Link& link(size_t a, size_t b) { return links_[a * kNodesMax + b]; }
@@ -304,8 +304,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
 
   // A node that runs on an older copy.
   struct OnCopy {
-    std::set<size_t> witnesses;      // whose cut of all shows it
-    std::optional<Micros> ended_at;  // it has noticed, or that store is gone
+    std::set<size_t> witnesses;       // whose cut of all shows it
+    std::optional<Instant> ended_at;  // it has noticed, or that store is gone
   };
   int strikes_left_ = 0;
   bool struck_ = false;
@@ -316,7 +316,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::set<size_t> ever_damaged_;  // their stores were lost, rebuilt or set back
   std::set<size_t> recently_damaged_;
   std::set<size_t> was_away_;
-  Micros last_loss_at_;
+  Instant last_loss_at_;
   uint64_t zones_ = 0;
   std::set<uint32_t> told_;
   std::shared_ptr<const View> complete_;

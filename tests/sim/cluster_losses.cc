@@ -21,17 +21,17 @@ void Cluster::DrawLosses(bool surely) {
 }
 
 // Most strikes come with a vote or a rebalance (MaybeStrike). This one is for seeds that have neither.
-void Cluster::BeginLosses(Micros end) {
+void Cluster::BeginLosses(Instant end) {
   if (weather_.older_copies) Repeat(Seconds(2), end, [this] { CopyDisks(); });
-  world_.At(world_.random().Between({end.value / 2}, end), [this] {
+  world_.At(Instant(world_.random().Between(end.time_since_epoch() / 2, end.time_since_epoch())), [this] {
     if (!healed_ && strikes_left_-- > 0) Strike();
   });
 }
 
-void Cluster::MaybeStrike(Micros within) {
+void Cluster::MaybeStrike(Duration within) {
   if (!loses() || healed_ || strikes_left_ <= 0 || !world_.random().Chance(0.15)) return;
   --strikes_left_;
-  world_.In(world_.random().Skewed({0}, within), [this] {
+  world_.In(world_.random().Skewed(Duration(0), within), [this] {
     if (!healed_) Strike();
   });
 }
@@ -169,7 +169,7 @@ void Cluster::SetBack(size_t index) {
   const CutMarks cuts = node.DurableCuts();
   OnCopy copy;
   // A copy of a node that was no member yet lacks no cut, but the rows that it was to fetch.
-  for (size_t other = 0; other < nodes_.size() && older.of_member && cuts.confirmed != 0; ++other) {
+  for (size_t other = 0; other < nodes_.size() && older.of_member && !cuts.confirmed.is_zero(); ++other) {
     if (nodes_[other]->DurableCuts().all > std::max(cuts.cut, cuts.excused)) copy.witnesses.insert(other);
   }
   if (!node.DurablyFills()) on_copies_.emplace(index, std::move(copy));
@@ -191,7 +191,7 @@ void Cluster::OlderCopy(SimNode& node) {
   const size_t index = IndexOf(node.id());
   if (!ever_damaged_.contains(index))
     world_.Violated(node.name() + " takes its store for an older copy, which it is not");
-  world_.In(world_.random().Between({0}, Millis(500)), [this, index, life = node.life()] {
+  world_.In(world_.random().Between(Duration(0), Millis(500)), [this, index, life = node.life()] {
     if (!nodes_[index]->alive() || nodes_[index]->life() != life) return;
     world_.Add(Count::kCopiesNoticed);
     Stop(index, Store::kStays);
@@ -204,7 +204,7 @@ void Cluster::OlderCopy(SimNode& node) {
   });
 }
 
-int Cluster::UnnoticedCopiesSince(Micros start) const {
+int Cluster::UnnoticedCopiesSince(Instant start) const {
   return static_cast<int>(std::ranges::count_if(on_copies_, [&](const auto& entry) {
     return !entry.second.ended_at || *entry.second.ended_at >= start;
   }));
@@ -231,7 +231,7 @@ void Cluster::NoticeGivenUp() {
     if (dead_.contains(index)) continue;
     world_.Trace(nodes_[index]->name(), [] { return "is given up for good"; });
     Bury(index);
-    world_.In({0}, [this] { Lost(); });
+    world_.In(Duration(0), [this] { Lost(); });
   }
 }
 
@@ -274,7 +274,7 @@ void Cluster::Haunt(NodeId node) {
 ClusterStatistics Cluster::StatisticsAt(SimNode& node) {
   const Membership& membership = Control(node).membership();
   return StatisticsFrom(membership.layouts(), membership.known(), membership.steps(), [&](NodeId id) {
-    const std::optional<Micros> heard = membership.last_heard(id);
+    const std::optional<Instant> heard = membership.last_heard(id);
     const Layouts& layouts = membership.layouts();
     const bool outside = world_.only_members_link() &&
                          (layouts.view == nullptr || !layouts.MayLink(id) || !layouts.MayLink(node.id()));

@@ -11,7 +11,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kChangeTimeout = Seconds(5);
+constexpr Duration kChangeTimeout = Seconds(5);
 
 }  // namespace
 
@@ -116,7 +116,8 @@ void Cluster::Told(SimNode& from, const std::string& to_address, control::Messag
     if (!healed_ && random.Chance(weather_.loss)) return;
     const auto deliver = [&](control::Message sent) {
       const bool slow = !healed_ && random.Chance(weather_.slow);
-      const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(5));
+      const Duration delay =
+          slow ? random.Between(Duration(100), weather_.slow_max) : random.Skewed(Duration(100), Millis(5));
       world_.In(delay + sites_.Distance(from.region(), nodes_[b]->region()),
                 [this, b, sent = std::move(sent)]() mutable { controls_[b]->Receive(std::move(sent)); });
     };
@@ -145,7 +146,7 @@ void Cluster::End(size_t index) {
   gone_[index] = true;
   if (!dead_.contains(index)) ledger_.Dismissed(*nodes_[index]);
   LeavesNoMore(index);
-  world_.In({0}, [this, index] {
+  world_.In(Duration(0), [this, index] {
     if (nodes_[index]->alive()) Stop(index, Store::kStays);
   });
 }
@@ -273,7 +274,7 @@ void Cluster::ChangeMembers() {
                    for (const auto& replacement : changes->replace) Leaves(replacement.old);
                    if (!healed_ && world_.random().Chance(0.5)) {
                      const size_t victim = IndexOf(Members()[world_.random().Below(Members().size())]->id());
-                     world_.In(world_.random().Skewed({0}, Seconds(2)), [this, victim] {
+                     world_.In(world_.random().Skewed(Duration(0), Seconds(2)), [this, victim] {
                        if (!healed_) LoseStore(victim);
                      });
                    }
@@ -299,7 +300,8 @@ void Cluster::LeavesNoMore(size_t index) {
 // An abort is refused once reads have switched, so most attempts come early.
 void Cluster::MaybeAbortSoon() {
   if (!world_.random().Chance(world_.regions() ? 0.5 : 0.85)) return;
-  world_.In(world_.random().Skewed({0}, Millis(world_.regions() ? 6000 : 300)), [this] { AbortMove(5); });
+  world_.In(world_.random().Skewed(Duration(0), Millis(world_.regions() ? 6000 : 300)),
+            [this] { AbortMove(5); });
 }
 
 void Cluster::AbortMove(int attempts) {

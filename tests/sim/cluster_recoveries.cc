@@ -153,7 +153,7 @@ void Cluster::AcceptDamage(NodeId damaged) { controls_[IndexOf(damaged)]->Accept
 // Rows that were erased long ago may be back in the new store.
 void Cluster::Rebuilds(SimNode& node, bool awaited) {
   const size_t index = IndexOf(node.id());
-  world_.In({0}, [this, &node, index, awaited] {
+  world_.In(Duration(0), [this, &node, index, awaited] {
     if (!node.alive() || !node.rotten() || gone_[index]) return;
     const bool goes_first = std::ranges::count_if(Living(), &SimNode::rotten) > 1;
     if (stores_lost_ == 0 || awaited || goes_first || world_.now() - last_loss_at_ < Seconds(4))

@@ -18,7 +18,7 @@ using gyre::sim::Options;
 
 // The last lines, with the first failure made small, and the exit code.
 int Conclude(const Batch& batch, Options options, std::chrono::duration<double> took) {
-  const double minutes = static_cast<double>(batch.simulated.value) / 60e6;
+  const double minutes = static_cast<double>(batch.simulated.count()) / 60e6;
   std::printf("%s\n%.1f cluster-hours in %.1f minutes, %.1f simulated minutes a second\n",
               batch.Summary().c_str(), minutes / 60, took.count() / 60, minutes / took.count());
   const std::string emptiness = batch.Emptiness();
@@ -121,7 +121,7 @@ int main(int argc, char** argv) {
     return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
   if (many->count() == 0) {
-    if (until > 0) options.until = gyre::Micros{static_cast<int64_t>(until * 1e6)};
+    if (until > 0) options.until = gyre::Duration{static_cast<int64_t>(until * 1e6)};
     Batch batch;
     std::printf("seed %llu\n", static_cast<unsigned long long>(options.seed));
     batch.Run(options, false);

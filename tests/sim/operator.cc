@@ -9,12 +9,12 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kCommandTimeout = Seconds(10);
+constexpr Duration kCommandTimeout = Seconds(10);
 
 }  // namespace
 
-void Operator::Watch(Micros end) {
-  const Micros next = world_.now() + world_.random().Between(Millis(100), world_.Slowly(Seconds(3)));
+void Operator::Watch(Instant end) {
+  const Instant next = world_.now() + world_.random().Between(Millis(100), world_.Slowly(Seconds(3)));
   if (next >= end) return;
   world_.At(next, [this, end] {
     Look();
@@ -153,7 +153,7 @@ void Operator::Run(SimNode& at, LayoutChange::What what, Count count, std::funct
                                 world_.Add(count);
                                 cluster_.view();
                                 cluster_.MaybeStrike(Seconds(2));
-                                world_.In(world_.random().Skewed({0}, Seconds(1)), done);
+                                world_.In(world_.random().Skewed(Duration(0), Seconds(1)), done);
                               });
 }
 

@@ -16,7 +16,7 @@ class Operator {
   Operator(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
 
   // Looks now and then until `end`.
-  void Watch(Micros end);
+  void Watch(Instant end);
   // Asks one node for the status, unless a command still runs.
   void Look();
   // From now on every node that is given up runs again for a while, and not only some.

@@ -47,7 +47,7 @@ class Recoveries {
   using Change = AnyCommand::Change;
   using Draw = std::vector<Trouble> (*)(Random&);
 
-  void Wait(Micros time) { world_.RunUntil(world_.now() + time); }
+  void Wait(Duration time) { world_.RunUntil(world_.now() + time); }
 
   void Round(Draw draw) {
     if (!world_.ok()) return;
@@ -71,7 +71,7 @@ class Recoveries {
       keys_.PutNew(3);
       keys_.DeleteSome(2);
       keys_.GetSome(5);
-      Wait(random.Skewed({0}, Seconds(6)));
+      Wait(random.Skewed(Duration(0), Seconds(6)));
     }
   }
 
@@ -278,14 +278,14 @@ class Recoveries {
   }
 
   void FollowAdvice() {
-    const Micros end = world_.now() + world_.random().Between(kSuspected, Seconds(15));
+    const Instant end = world_.now() + world_.random().Between(kSuspected, Seconds(15));
     person_.Watch(end);
     world_.RunUntil(end);
   }
 
   // Until all that is written by now lies below the cut of all, and is collected. False if that takes longer.
-  bool AwaitCut(Micros patience) {
-    const uint64_t now = CounterOfMillis(static_cast<uint64_t>(world_.wall_ms()));
+  bool AwaitCut(Duration patience) {
+    const Timestamp now = Timestamp::FromMillis(static_cast<uint64_t>(world_.wall_ms()));
     const auto passed = [&](const SimNode* node) {
       return node->alive() && node->lane().node().replica().cuts().gc_watermark > now;
     };
@@ -334,7 +334,7 @@ class Recoveries {
     cluster_.ledger().Expect(Ledger::Reads::kOldValues);
   }
 
-  static constexpr Micros kSuspected = Seconds(5);  // a node that is down is taken for that by then
+  static constexpr Duration kSuspected = Seconds(5);  // a node that is down is taken for that by then
 
   World& world_;
   Cluster cluster_;

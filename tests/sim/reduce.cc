@@ -26,11 +26,11 @@ bool DropKinds(Options& options) {
 
 // What fails with a longer time need not fail with every shorter one: this finds one that does.
 void Shorten(Options& options) {
-  const Micros whole = Simulate(options).faults;
-  Micros passes;
-  Micros fails = whole;
-  while (fails - passes > Micros{whole.value / 100}) {
-    const Micros middle = {(passes.value + fails.value) / 2};
+  const Duration whole = Simulate(options).faults;
+  Duration passes = {};
+  Duration fails = whole;
+  while (fails - passes > whole / 100) {
+    const Duration middle((passes.count() + fails.count()) / 2);
     options.until = middle;
     (Fails(options) ? fails : passes) = middle;
   }
@@ -61,7 +61,7 @@ std::string CommandOf(const Options& options) {
   if (options.kind == SimulationKind::kPutPages) command += " --put-pages";
   for (size_t i = 0; i < options.without.size(); ++i)
     command += (i == 0 ? " --without " : ",") + options.without[i];
-  if (options.until) command += " --until " + std::to_string(static_cast<double>(options.until->value) / 1e6);
+  if (options.until) command += " --until " + std::to_string(FractionalSeconds(*options.until));
   return command + " --trace";
 }
 

@@ -18,7 +18,7 @@ static Call CallOf(Operation operation, const PutCall& fields) {
                     .stamp_ms = fields.stamp_ms};
 }
 
-void RegisterClients::Begin(Micros end) {
+void RegisterClients::Begin(Instant end) {
   for (Client& client : clients_) {
     client.clock_ahead_ms = static_cast<int64_t>(world_.random().Below(2000)) - 1000;
     Act(client, end);
@@ -26,14 +26,15 @@ void RegisterClients::Begin(Micros end) {
 }
 
 // In bursts, so that calls meet also where they are few.
-void RegisterClients::Act(Client& client, Micros end) {
+void RegisterClients::Act(Client& client, Instant end) {
   Random& random = world_.random();
   if (world_.now() >= end) return;
-  const int64_t beat = world_.Slowly(Millis(100)).value;
-  const Micros next = {(world_.now().value / beat + 1) * beat};
-  world_.At(next + random.Skewed({0}, Millis(20)), [this, &client, end] { Act(client, end); });
+  const int64_t beat = world_.Slowly(Millis(100)).count();
+  const Duration next((world_.now().time_since_epoch().count() / beat + 1) * beat);
+  world_.At(Instant(next + random.Skewed(Duration(0), Millis(20))),
+            [this, &client, end] { Act(client, end); });
   if (std::exchange(client.busy, true)) return;
-  const size_t key = random.Chance(0.7) ? static_cast<size_t>(next.value / beat / 8) % kKeys.size()
+  const size_t key = random.Chance(0.7) ? static_cast<size_t>(next.count() / beat / 8) % kKeys.size()
                                         : random.Below(kKeys.size());
   Entry& entry = entries_.emplace_back(Entry{.client = &client, .key = key, .start = world_.now()});
   entry.call = {.keyspace = kRegisters, .key = kKeys[key], .write_id = {1, entries_.size() - 1}};
@@ -91,7 +92,7 @@ void RegisterClients::Attempt(Entry& entry) {
     if (result != nullptr && result->refusal && !concluded)
       client->clock_ahead_ms = static_cast<int64_t>(result->refusal->stamp_ms) - world_.wall_ms();
     if (!concluded && ++entry.attempts < 4) {
-      return world_.In(world_.random().Skewed({0}, Millis(200)), [this, &entry] { Attempt(entry); });
+      return world_.In(world_.random().Skewed(Duration(0), Millis(200)), [this, &entry] { Attempt(entry); });
     }
     client->busy = false;
     if (!concluded) return;
@@ -112,7 +113,7 @@ bool RegisterClients::Concludes(Entry& entry, const CallResult& result) {
   if (const auto* get = std::get_if<GetResult>(&result.result)) {
     for (const ReadValue& value : get->values) {
       entry.read = value.value;
-      entry.version = value.dot.counter;
+      entry.version = value.dot.counter.bits();
     }
   } else if (const auto* write = std::get_if<WriteResult>(&result.result)) {
     entry.version = write->version;
@@ -180,7 +181,7 @@ std::vector<RegisterCall> RegisterClients::HistoryOf(size_t key) const {
 
 // Fencing numbers: a write has a higher version than all that were told before it began.
 void RegisterClients::CheckVersions(size_t key) {
-  std::multimap<Micros, uint64_t> told;
+  std::multimap<Instant, uint64_t> told;
   uint64_t highest = 0;
   for (const Entry& entry : entries_) {
     if (entry.key != key || !entry.end || *entry.end >= judged_until_) continue;
@@ -196,7 +197,7 @@ void RegisterClients::CheckVersions(size_t key) {
 
 // A lock that nobody tried to release is not found gone before its time.
 void RegisterClients::CheckLocksLast() {
-  const Micros early_max = Millis(cluster_.expiry_bound().EarlyMsMax());
+  const Duration early_max = Millis(cluster_.expiry_bound().EarlyMsMax());
   std::set<uint64_t> released;
   for (const Entry& entry : entries_) {
     if (entry.key == kLock && entry.operation == Operation::kDelete)
@@ -204,12 +205,12 @@ void RegisterClients::CheckLocksLast() {
   }
   for (auto lock = entries_.begin(); lock != entries_.end(); ++lock) {
     if (!lock->call.ttl_ms || !lock->end || lock->refused || released.contains(lock->version)) continue;
-    const Micros held_until = std::min(lock->start + Millis(*lock->call.ttl_ms) - early_max, judged_until_);
+    const Instant held_until = std::min(lock->start + Millis(*lock->call.ttl_ms) - early_max, judged_until_);
     for (auto later = lock + 1; later != entries_.end() && later->start < held_until; ++later) {
       if (later->key != kLock || later->client == nullptr || later->start < *lock->end) continue;
       if (!later->end || *later->end >= held_until || later->version == lock->version) continue;
       world_.Violated("a lock of " + std::to_string(*lock->call.ttl_ms) + " ms was gone after " +
-                      std::to_string((*later->end - lock->start).value / 1000) + " ms");
+                      std::to_string((*later->end - lock->start).count() / 1000) + " ms");
     }
   }
 }

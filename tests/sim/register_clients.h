@@ -22,7 +22,7 @@ class RegisterClients {
   RegisterClients(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
 
   // Every client acts now and then until `end`.
-  void Begin(Micros end);
+  void Begin(Instant end);
   // What ends from now on may show that something was lost.
   void LossAccepted() { judged_until_ = std::min(judged_until_, world_.now()); }
   // Each key has to answer a read, or take a delete.
@@ -41,8 +41,8 @@ class RegisterClients {
     size_t key = 0;
     Operation operation = Operation::kGet;
     PutCall call;
-    Micros start;
-    std::optional<Micros> end;
+    Instant start;
+    std::optional<Instant> end;
     int attempts = 0;
     bool in_doubt = false;  // an attempt may have an effect
     bool refused = false;
@@ -50,7 +50,7 @@ class RegisterClients {
     std::optional<std::string> read;  // or the sum
   };
 
-  void Act(Client& client, Micros end);
+  void Act(Client& client, Instant end);
   void DrawWrite(Entry& entry);
   void Attempt(Entry& entry);
   bool Concludes(Entry& entry, const CallResult& result);
@@ -63,7 +63,7 @@ class RegisterClients {
   Cluster& cluster_;
   std::array<Client, 4> clients_;
   std::deque<Entry> entries_;  // a write's id ends in its place here
-  Micros judged_until_ = {INT64_MAX};
+  Instant judged_until_ = Instant::max();
 };
 
 }  // namespace gyre::sim

@@ -10,7 +10,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kRestingTimeout = Seconds(2);
+constexpr Duration kRestingTimeout = Seconds(2);
 
 }  // namespace
 

@@ -23,15 +23,15 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kFaults = Seconds(20);
-constexpr Micros kFaultsLong = Seconds(60);  // so that stable cuts rise among them
+constexpr Duration kFaults = Seconds(20);
+constexpr Duration kFaultsLong = Seconds(60);  // so that stable cuts rise among them
 // Every fourth simulation has the same calls and faults in half an hour. Between them comes what waits for
 // minutes: stable cuts, what is forgotten, what expires; and outages last so long that it comes in the midst
 // of them.
 constexpr int64_t kSlower = 80;
-constexpr int64_t kSlowerWithRegions = 6;   // These clusters have twice the members.
-constexpr Micros kConverges = Seconds(30);  // in which anti-entropy makes all replicas equal
-constexpr Micros kCalm = Seconds(6);  // longer than any timeout of a client, and than any message is late
+constexpr int64_t kSlowerWithRegions = 6;     // These clusters have twice the members.
+constexpr Duration kConverges = Seconds(30);  // in which anti-entropy makes all replicas equal
+constexpr Duration kCalm = Seconds(6);  // longer than any timeout of a client, and than any message is late
 
 void CheckConverged(World& world, Cluster& cluster, const History& history) {
   const auto written = history.Keys();
@@ -63,7 +63,7 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
 }
 
 // A take-over undoes a keyspace that only the lost nodes knew, and says so. Clients use none that may vanish.
-void UseWhenKnown(World& world, Cluster& cluster, Clients& clients, const char* keyspace, Micros end) {
+void UseWhenKnown(World& world, Cluster& cluster, Clients& clients, const char* keyspace, Instant end) {
   const auto knows = [&](SimNode* node) {
     const SimControl& control = cluster.Control(*node);
     return control.running() && control.layouts().view != nullptr &&
@@ -82,7 +82,7 @@ void UseWhenKnown(World& world, Cluster& cluster, Clients& clients, const char* 
 // What a stable cut lets go is gone from all replicas, and within a time that is bounded by how far the
 // clocks had jumped.
 void AwaitCollection(World& world, Cluster& cluster) {
-  constexpr Micros kEach = Seconds(10);
+  constexpr Duration kEach = Seconds(10);
   constexpr int kMost = 90;
   std::string left;
   for (int i = 0; i < kMost && world.ok(); ++i) {
@@ -113,7 +113,7 @@ void AwaitCollection(World& world, Cluster& cluster) {
 
 // Whatever change was under way comes to its end.
 void AwaitSettled(World& world, Cluster& cluster, Operator& person) {
-  constexpr Micros kEach = Seconds(1);
+  constexpr Duration kEach = Seconds(1);
   constexpr int kMost = 120;
   for (int i = 0; i < kMost && world.ok(); ++i) {
     if (cluster.Unsettled().empty()) return;
@@ -228,20 +228,21 @@ void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Ope
 }
 
 // How long calls and faults went on.
-Micros Play(World& world, const Options& options) {
+Duration Play(World& world, const Options& options) {
   const bool every_loss = HasEveryLoss(options);
   const int nodes = every_loss && options.nodes == 0 ? 3 : options.nodes;
   Cluster cluster(world, nodes, options.without, options.losses || every_loss);
   Clients clients(world, cluster, 2 + world.random().Below(4));
-  const Micros drawn = world.Slowly(world.random().Chance(0.2) ? kFaultsLong : kFaults);
-  const Micros faults = std::min(drawn, options.until.value_or(drawn));
-  clients.Begin(faults);
+  const Duration drawn = world.Slowly(world.random().Chance(0.2) ? kFaultsLong : kFaults);
+  const Duration faults = std::min(drawn, options.until.value_or(drawn));
+  const Instant faults_end(faults);
+  clients.Begin(faults_end);
   RegisterClients registers(world, cluster);
-  registers.Begin(faults);
+  registers.Begin(faults_end);
   Watchers watchers(world, cluster);
-  watchers.Write(faults, world.Slowly(Millis(400)));
+  watchers.Write(faults_end, world.Slowly(Millis(400)));
   Operator person(world, cluster);
-  if (cluster.loses() && world.random().Chance(0.7)) person.Watch(faults);
+  if (cluster.loses() && world.random().Chance(0.7)) person.Watch(faults_end);
   cluster.OnDiskLost([&] { clients.DiskLost(); });
   cluster.OnAway([&](NodeId node, bool away) { clients.MemberLeaves(node, away); });
   cluster.OnLoss([&] { clients.survivors().Look(); });
@@ -249,12 +250,12 @@ Micros Play(World& world, const Options& options) {
     registers.LossAccepted();
     if (cluster.loses()) cluster.invariants().RegistersForgot();
   });
-  cluster.BeginFaults(faults);
-  world.At(world.random().Between(Seconds(5), Seconds(15)), [&] {
+  cluster.BeginFaults(faults_end);
+  world.At(Instant(world.random().Between(Seconds(5), Seconds(15))), [&] {
     cluster.AddKeyspace({.name = "late", .r = {}, .w = {}, .partition = DrawPartitionRule(world)},
-                        [&] { UseWhenKnown(world, cluster, clients, "late", faults); });
+                        [&] { UseWhenKnown(world, cluster, clients, "late", faults_end); });
   });
-  world.RunUntil(faults);
+  world.RunUntil(faults_end);
 
   cluster.Heal();
   world.RunUntil(world.now() + kCalm);
@@ -317,9 +318,10 @@ Report Simulate(const Options& options) {
               options.watchers);
   if (storm && options.sets) world.PlaySets();
   if (options.regions) world.PlayRegions();
-  const Micros faults = storm ? Play(world, options) : Micros{};
+  const Duration faults = storm ? Play(world, options) : Duration();
   if (!storm) PlayRecoveries(world, options);
-  return {world.violations(), world.counts(), world.now(), faults, world.digest(), world.verdicts()};
+  return {world.violations(), world.counts(),  world.now().time_since_epoch(), faults,
+          world.digest(),     world.verdicts()};
 }
 
 void Batch::Run(const Options& options, bool twice) {
@@ -384,7 +386,7 @@ uint64_t Batch::Faults() const {
 }
 
 std::string Batch::Summary() const {
-  std::string text = std::to_string(seeds) + " seeds, " + std::to_string(simulated.value / 60'000'000) +
+  std::string text = std::to_string(seeds) + " seeds, " + std::to_string(simulated.count() / 60'000'000) +
                      " simulated minutes, " + std::to_string(Faults()) + " faults, " +
                      std::to_string(failed.size()) + " with violations;";
   for (size_t i = 0; i < counts.size(); ++i)

@@ -17,7 +17,7 @@ struct Options {
   bool trace = false;
   // To make a failure small.
   std::vector<std::string> without;  // names of kFaultKinds
-  std::optional<Micros> until;       // when calls and faults end, earlier than chance would end them
+  std::optional<Duration> until;     // when calls and faults end, earlier than chance would end them
   SimulationKind kind = SimulationKind::kStorm;
   bool losses = false;    // there are lasting losses, and chance does not decide whether
   bool watchers = false;  // programs keep copies of the keys: watch/watchers.h
@@ -28,8 +28,8 @@ struct Options {
 struct Report {
   std::vector<std::string> violations;
   Counts counts = {};
-  Micros simulated;
-  Micros faults;  // so long calls and faults went on
+  Duration simulated = {};
+  Duration faults = {};  // so long calls and faults went on
   uint64_t digest = 0;
   Verdicts verdicts;
 };
@@ -46,7 +46,7 @@ struct Batch {
   uint64_t seeds = 0;
   std::vector<uint64_t> failed;
   Counts counts = {};
-  Micros simulated;
+  Duration simulated = {};
 
   Verdicts verdicts;
   bool recoveries = false;

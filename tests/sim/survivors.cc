@@ -52,7 +52,7 @@ void Survivors::LookFor(EventId id, const Write& write) {
   for (SimNode* node : cluster_.Living()) {
     const bool replica = replicas.SlotOf(node->id()) >= 0;
     // Below its cut a replica knows of a write, although nothing may be left of it.
-    const uint64_t cut = replica ? cluster_.CutOnDisk(*node) : 0;
+    const Timestamp cut = replica ? cluster_.CutOnDisk(*node) : Timestamp();
     const bool holds = Holds(*node, write.row_key, write) ||
                        std::ranges::any_of(write.dots, [&](const Dot& dot) { return dot.counter <= cut; });
     anywhere = anywhere || holds;

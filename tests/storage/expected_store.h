@@ -36,7 +36,7 @@ inline std::string RandomRowKey(std::mt19937_64& random) {
 }
 
 // Values, some that expire and some that are longer than two blocks of a log; tombstones; nothing.
-inline RecordBytes RandomRecord(std::mt19937_64& random, uint64_t counter) {
+inline RecordBytes RandomRecord(std::mt19937_64& random, Timestamp counter) {
   const uint64_t kind = random() % 10;
   if (kind == 0) return nullptr;
   Record record;
@@ -63,7 +63,7 @@ inline NumberedBatch MakeBatch(uint64_t seed, uint64_t number, const ReadRow& re
   while (batch.rows.size() < changes) {
     const bool again = !batch.rows.empty() && random() % 8 == 0;
     const std::string key = again ? batch.rows[random() % batch.rows.size()].row_key : RandomRowKey(random);
-    const RecordBytes after = RandomRecord(random, number * 16 + batch.rows.size());
+    const RecordBytes after = RandomRecord(random, Timestamp(number * 16 + batch.rows.size()));
     const auto found = changed.find(key);
     batch.rows.push_back({key, found == changed.end() ? read(key) : found->second, after});
     changed[key] = after;
@@ -138,7 +138,7 @@ class ExpectedStore {
   using Entries = std::map<std::string, std::string>;
 
   static std::optional<std::string> CollectKeyOf(const std::string& row_key, const RecordBytes& record) {
-    const uint64_t cut = record ? CollectibleFrom(*record) : kNeverCollectible;
+    const Timestamp cut = record ? CollectibleFrom(*record) : kNeverCollectible;
     if (cut == kNeverCollectible) return std::nullopt;
     return MakeCollectKey(row_key, cut);
   }

@@ -76,7 +76,8 @@ class RottingStore {
     number.insert(0, kNumberBytes - number.size(), '0');
     value.replace(value_bytes_ / 2, kMark.size() + kNumberBytes, std::string(kMark) + number);
     Record record;
-    ApplyPut(record, {.dot = {{1, 0}, written_}, .expires_ms = expires_ms, .value = value}, nullptr);
+    ApplyPut(record, {.dot = {{1, 0}, Timestamp(written_)}, .expires_ms = expires_ms, .value = value},
+             nullptr);
     versions_[row].push_back({written_, EncodeRecord(record)});
     EXPECT_TRUE(
         opened_->db->Put(rocksdb::WriteOptions(), family(), RowKeyOf(row), versions_[row].back().record)
@@ -413,7 +414,7 @@ class SharingOfErasures : public SharingOfRot {
     FlipByte(erasures_, offset);
     std::map<std::string, std::string> reappeared;
     for (const auto& [key, record] : rows_) {
-      const uint64_t cut = CollectibleFrom(record);
+      const Timestamp cut = CollectibleFrom(record);
       if (cut != kNeverCollectible) reappeared[MakeCollectKey(key, cut)] = "";
     }
     EXPECT_TRUE(collect_index_ == reappeared);

@@ -16,7 +16,7 @@ namespace fs = std::filesystem;
 
 constexpr uint64_t kTarget = 0xb0b;
 
-RecordBytes RecordOf(uint64_t counter, const std::string& value) {
+RecordBytes RecordOf(Timestamp counter, const std::string& value) {
   Record record;
   if (value.empty()) {
     record.seen.Add({{1, 0}, counter});
@@ -31,7 +31,7 @@ bool GoOn() { return true; }
 // What a node has written.
 absl::Status Fill(Engine& engine, int rows, int hints) {
   Store store(engine);
-  const CutMarks marks = {.confirmed = 70, .cut = 60};
+  const CutMarks marks = {.confirmed = Timestamp(70), .cut = Timestamp(60)};
   const EngineWrite facts[] = {
       {Table::kMeta, std::string(kMetaActor), Bytes(EncodeActorState({.incarnation = 3}))},
       {Table::kMeta, std::string(kMetaOwner), Bytes("12345678")},
@@ -44,7 +44,8 @@ absl::Status Fill(Engine& engine, int rows, int hints) {
   for (int i = 0; i < std::max(rows, hints); ++i) {
     std::vector<RowWrite> writes;
     // Each tenth is a tombstone.
-    const RecordBytes record = RecordOf(100 + static_cast<uint64_t>(i), std::string(i % 10 ? 500 : 0, 'v'));
+    const RecordBytes record =
+        RecordOf(Timestamp(100 + static_cast<uint64_t>(i)), std::string(i % 10 ? 500 : 0, 'v'));
     if (i < rows) writes.push_back({RowKeyOf(i), nullptr, record});
     if (i < hints) writes.push_back({MakeHintKey(kTarget, RowKeyOf(i)), nullptr, record});
     if (absl::Status status = store.Commit(writes, {}, Durability::kMemory); !status.ok()) return status;
@@ -71,7 +72,7 @@ void ExpectConsistent(Engine& engine) {
   EXPECT_EQ(verified->differences, 0u);
   size_t collectible = 0;
   for (const auto& [key, record] : Contents(engine, Table::kRows)) {
-    const uint64_t cut = CollectibleFrom(record);
+    const Timestamp cut = CollectibleFrom(record);
     if (cut == kNeverCollectible) continue;
     ++collectible;
     EXPECT_TRUE(engine.Get(Table::kCollect, MakeCollectKey(key, cut)).ok());
@@ -132,7 +133,7 @@ TEST(SalvageTest, OfAWholeStoreAllButWhatRestsOnItIsCopied) {
   const std::map<std::string, std::string> expected = {
       {std::string(kMetaOwner), "12345678"},
       {MembershipKey("layout"), "layout"},
-      {std::string(kMetaStableCut), EncodeCutMarks({.confirmed = 70, .cut = 0})}};
+      {std::string(kMetaStableCut), EncodeCutMarks({.confirmed = Timestamp(70), .cut = Timestamp()})}};
   EXPECT_EQ(*facts, expected);
 }
 
@@ -276,7 +277,8 @@ TEST_F(SalvageOfFiles, Case84_ADamagedBatchOfTheLogTakesNoOtherWithIt) {
     for (int batch = 0; batch < kBatches; ++batch) {
       std::vector<RowWrite> rows;
       for (int i = 0; i < kRowsOfBatch; ++i) {
-        rows.push_back({RowKeyOf(batch * kRowsOfBatch + i), nullptr, RecordOf(100, std::string(9000, 'v'))});
+        rows.push_back(
+            {RowKeyOf(batch * kRowsOfBatch + i), nullptr, RecordOf(Timestamp(100), std::string(9000, 'v'))});
       }
       ASSERT_TRUE(store.Commit(rows, {}, Durability::kMemory).ok());
     }

@@ -16,13 +16,13 @@ RecordBytes Encoded(const Record& record) {
   return std::make_shared<const std::string>(EncodeRecord(record));
 }
 
-RecordBytes Tombstone(uint64_t counter) {
+RecordBytes Tombstone(Timestamp counter) {
   Record record;
   record.seen.Add({{1, 0}, counter});
   return Encoded(record);
 }
 
-RecordBytes Value(uint64_t counter, uint64_t expires_ms = 0) {
+RecordBytes Value(Timestamp counter, uint64_t expires_ms = 0) {
   Record record;
   ApplyPut(record, {.dot = {{1, 0}, counter}, .expires_ms = expires_ms, .value = "v"}, nullptr);
   return Encoded(record);
@@ -62,13 +62,14 @@ struct StoreCollectTest : testing::Test {
 };
 
 TEST_F(StoreCollectTest, ItHoldsARowByTheCutAtWhichSomethingOfItMayGo) {
-  ASSERT_TRUE(Put(1, Value(10)).ok());
+  ASSERT_TRUE(Put(1, Value(Timestamp(10))).ok());
   EXPECT_EQ(Index(), Keys{});
-  ASSERT_TRUE(Put(1, Tombstone(20)).ok());
-  ASSERT_TRUE(Put(2, Value(10, /*expires_ms=*/3)).ok());
-  EXPECT_EQ(Index(), (Keys{MakeCollectKey(RowKey(1), 20), MakeCollectKey(RowKey(2), CounterOfMillis(3))}));
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(20))).ok());
+  ASSERT_TRUE(Put(2, Value(Timestamp(10), /*expires_ms=*/3)).ok());
+  EXPECT_EQ(Index(), (Keys{MakeCollectKey(RowKey(1), Timestamp(20)),
+                           MakeCollectKey(RowKey(2), Timestamp::FromMillis(3))}));
   EXPECT_EQ(store->collectible(), 2u);
-  ASSERT_TRUE(Put(1, Value(30)).ok());
+  ASSERT_TRUE(Put(1, Value(Timestamp(30))).ok());
   ASSERT_TRUE(Put(2, nullptr).ok());
   EXPECT_EQ(Index(), Keys{});
   EXPECT_EQ(store->collectible(), 0u);
@@ -76,42 +77,43 @@ TEST_F(StoreCollectTest, ItHoldsARowByTheCutAtWhichSomethingOfItMayGo) {
 
 TEST_F(StoreCollectTest, HintsAreNotInIt) {
   const std::string key = MakeHintKey(7, RowKey(1));
-  const RowWrite write{key, nullptr, Tombstone(20)};
+  const RowWrite write{key, nullptr, Tombstone(Timestamp(20))};
   ASSERT_TRUE(store->Commit({&write, 1}, {}, Durability::kDisk).ok());
   EXPECT_EQ(Index(), Keys{});
 }
 
 TEST_F(StoreCollectTest, ItIsCountedAfterAStartWhileRowsChange) {
-  for (uint64_t token = 1; token <= 5; ++token) ASSERT_TRUE(Put(token, Tombstone(10 * token)).ok());
+  for (uint64_t token = 1; token <= 5; ++token)
+    ASSERT_TRUE(Put(token, Tombstone(Timestamp(10 * token))).ok());
   Restart(MemoryEngine::CrashKind::kPower);
-  EXPECT_TRUE(store->RecountSome(2));       // the first two are counted
-  ASSERT_TRUE(Put(1, nullptr).ok());        // one of them
-  ASSERT_TRUE(Put(5, nullptr).ok());        // one that is not yet
-  ASSERT_TRUE(Put(6, Tombstone(60)).ok());  // one behind
-  ASSERT_TRUE(Put(7, Tombstone(5)).ok());   // one before
+  EXPECT_TRUE(store->RecountSome(2));                  // the first two are counted
+  ASSERT_TRUE(Put(1, nullptr).ok());                   // one of them
+  ASSERT_TRUE(Put(5, nullptr).ok());                   // one that is not yet
+  ASSERT_TRUE(Put(6, Tombstone(Timestamp(60))).ok());  // one behind
+  ASSERT_TRUE(Put(7, Tombstone(Timestamp(5))).ok());   // one before
   Recount();
   EXPECT_EQ(store->collectible(), 5u);
   EXPECT_EQ(Index().size(), 5u);
 }
 
 TEST_F(StoreCollectTest, AFailedBatchThatTurnsUpCostsNoEntryOfARow) {
-  ASSERT_TRUE(Put(1, Tombstone(20)).ok());
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(20))).ok());
   engine.FailNextWrite(absl::UnavailableError("no"), MemoryEngine::FailedBatch::kInLog);
-  ASSERT_FALSE(Put(1, Tombstone(30)).ok());  // would erase the entry and make another
-  ASSERT_TRUE(Put(1, Tombstone(20)).ok());   // the row as it is, written again
+  ASSERT_FALSE(Put(1, Tombstone(Timestamp(30))).ok());  // would erase the entry and make another
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(20))).ok());   // the row as it is, written again
   Restart(MemoryEngine::CrashKind::kPower);
-  EXPECT_TRUE(Index().contains(MakeCollectKey(RowKey(1), 20)));
+  EXPECT_TRUE(Index().contains(MakeCollectKey(RowKey(1), Timestamp(20))));
 }
 
 TEST_F(StoreCollectTest, AWrongCountIsMendedWithTheNextSave) {
-  ASSERT_TRUE(Put(1, Tombstone(20)).ok());
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(20))).ok());
   engine.FailNextWrite(absl::UnavailableError("no"), MemoryEngine::FailedBatch::kInLog);
-  ASSERT_FALSE(Put(1, Tombstone(30)).ok());
-  ASSERT_TRUE(Put(1, Value(40)).ok());
+  ASSERT_FALSE(Put(1, Tombstone(Timestamp(30))).ok());
+  ASSERT_TRUE(Put(1, Value(Timestamp(40))).ok());
   Restart(MemoryEngine::CrashKind::kPower);
   Recount();
-  ASSERT_EQ(Index(), Keys{MakeCollectKey(RowKey(1), 30)}) << "an entry of no row";
-  ASSERT_TRUE(Put(1, Tombstone(30)).ok());  // now it is one of a row again
+  ASSERT_EQ(Index(), Keys{MakeCollectKey(RowKey(1), Timestamp(30))}) << "an entry of no row";
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(30))).ok());  // now it is one of a row again
   EXPECT_EQ(store->collectible(), 2u);
   ASSERT_TRUE(store->SaveSums().ok());
   Recount();
@@ -120,24 +122,24 @@ TEST_F(StoreCollectTest, AWrongCountIsMendedWithTheNextSave) {
 
 // Two passes of the collector can meet an entry of no row before the first erasure is durable.
 TEST_F(StoreCollectTest, AnEntryThatIsErasedTwiceLeavesNoLastingErrorInTheCount) {
-  const std::string stale = MakeCollectKey(RowKey(1), 30);
+  const std::string stale = MakeCollectKey(RowKey(1), Timestamp(30));
   const EngineWrite add[] = {{Table::kCollect, stale, std::make_shared<const std::string>()}};
   ASSERT_TRUE(engine.Apply(add, Durability::kDisk, "").ok());
-  ASSERT_TRUE(Put(2, Tombstone(20)).ok());
+  ASSERT_TRUE(Put(2, Tombstone(Timestamp(20))).ok());
   Restart(MemoryEngine::CrashKind::kPower);
   Recount();
   ASSERT_EQ(store->collectible(), 2u);
 
   const EngineWrite erase[] = {{Table::kCollect, stale, nullptr}};
   for (int pass = 0; pass < 2; ++pass) ASSERT_TRUE(store->Commit({}, erase, Durability::kDisk).ok());
-  ASSERT_EQ(Index(), Keys{MakeCollectKey(RowKey(2), 20)});
+  ASSERT_EQ(Index(), Keys{MakeCollectKey(RowKey(2), Timestamp(20))});
   ASSERT_TRUE(store->SaveSums().ok());
   Recount();
   EXPECT_EQ(store->collectible(), 1u);
 }
 
 TEST_F(StoreCollectTest, ADroppedKeyspaceLeavesNothingInIt) {
-  ASSERT_TRUE(Put(1, Tombstone(20)).ok());
+  ASSERT_TRUE(Put(1, Tombstone(Timestamp(20))).ok());
   ASSERT_TRUE(DropAll(*store, kKeyspace).ok());
   Recount();
   EXPECT_EQ(Index(), Keys{});

@@ -70,7 +70,7 @@ class StoreUnderFaults : public testing::TestWithParam<int> {
       std::vector<RowWrite> writes = rows_.Writes(*store_, 5);
       if (rows_.Next(2) == 0) {
         Record tombstone;
-        tombstone.seen.Add({{1, 0}, 1 + rows_.Next(100)});
+        tombstone.seen.Add({{1, 0}, Timestamp(1 + rows_.Next(100))});
         writes.back().after = Bytes(EncodeRecord(tombstone));
       }
       return writes;

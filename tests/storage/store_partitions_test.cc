@@ -38,7 +38,7 @@ class StorePartitions : public testing::Test {
   }
   // Written at kWrittenMs. `lifetime_ms` 0: for ever; nullopt: it is deleted.
   void Write(uint64_t row, std::optional<uint64_t> lifetime_ms) {
-    const Dot dot = {{1, 1}, CounterOfMillis(kWrittenMs)};
+    const Dot dot = {{1, 1}, Timestamp::FromMillis(kWrittenMs)};
     Record record;
     record.seen.Add(dot);
     if (lifetime_ms)

@@ -119,8 +119,8 @@ std::optional<std::vector<ChunkRef>> DecodePage(std::string_view bytes) {
 std::string EncodeNodeManifest(const NodeManifest& node) {
   ByteWriter out = WriterOf(Part::kNode);
   out.LengthPrefixed(node.id);
-  out.Fixed64(node.stable_cut);
-  out.Fixed64(node.cut_of_all);
+  out.Fixed64(node.stable_cut.bits());
+  out.Fixed64(node.cut_of_all.bits());
   out.Varint(node.complete.size());
   for (const BackupRange& range : node.complete) {
     out.Fixed32(range.keyspace);
@@ -143,8 +143,9 @@ std::string EncodeNodeManifest(const NodeManifest& node) {
 
 std::optional<NodeManifest> DecodeNodeManifest(std::string_view bytes) {
   ByteReader in = ReaderOf(Part::kNode, bytes);
-  NodeManifest node = {
-      .id = std::string(in.LengthPrefixed()), .stable_cut = in.Fixed64(), .cut_of_all = in.Fixed64()};
+  NodeManifest node = {.id = std::string(in.LengthPrefixed()),
+                       .stable_cut = Timestamp(in.Fixed64()),
+                       .cut_of_all = Timestamp(in.Fixed64())};
   node.complete.resize(in.Count(4 + 8 + 8));
   for (BackupRange& range : node.complete) range = {in.Fixed32(), in.Fixed64(), in.Fixed64()};
   node.mismatches.resize(in.Count(kStretchBytes));

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/sdk/admin/admin_backup.h"
+#include "storage/causal/timestamp.h"
 
 namespace gyre::backup {
 
@@ -66,8 +67,8 @@ struct NodeManifest {
     bool operator==(const Run&) const = default;
   };
   std::string id;
-  uint64_t stable_cut = 0;
-  uint64_t cut_of_all = UINT64_MAX;  // a node before 0.4 does not tell it
+  Timestamp stable_cut;
+  Timestamp cut_of_all = kTimestampInfinite;  // a node before 0.4 does not tell it
   std::vector<BackupRange> complete;
   std::vector<Stretch> mismatches;  // ascending: where its rows did not add up to its sums
   std::vector<Run> runs;

@@ -66,8 +66,9 @@ class OldText {
 };
 
 NodeManifest TakeOldNode(const Json& json) {
-  NodeManifest node = {.id = Take<std::string>(json, "node"), .stable_cut = TakeHex(json, "stable_cut")};
-  if (json.contains("cut_of_all")) node.cut_of_all = TakeHex(json, "cut_of_all");
+  NodeManifest node = {.id = Take<std::string>(json, "node"),
+                       .stable_cut = Timestamp(TakeHex(json, "stable_cut"))};
+  if (json.contains("cut_of_all")) node.cut_of_all = Timestamp(TakeHex(json, "cut_of_all"));
   for (const Json& range : Take<std::vector<Json>>(json, "complete"))
     node.complete.push_back(
         {Take<uint32_t>(range, "keyspace"), TakeHex(range, "begin"), TakeHex(range, "end")});

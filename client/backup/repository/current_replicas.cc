@@ -23,8 +23,8 @@ void CurrentReplicas::Doubt(size_t node, Position last) {
 void CurrentReplicas::MoveTo(Position position) {
   if (good_until_ && position <= *good_until_) return;
   Position until = {position.keyspace, UINT64_MAX};
-  std::vector<uint64_t> cuts;
-  uint64_t forgotten = 0;
+  std::vector<Timestamp> cuts;
+  Timestamp forgotten;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     std::vector<Stretch>& complete = complete_[i];
     while (!complete.empty() && complete.back().last < position) complete.pop_back();
@@ -43,7 +43,7 @@ void CurrentReplicas::MoveTo(Position position) {
     }
   }
   std::ranges::sort(cuts);
-  cut_ = cuts.empty() ? 0 : *std::ranges::lower_bound(cuts, forgotten);
+  cut_ = cuts.empty() ? Timestamp() : *std::ranges::lower_bound(cuts, forgotten);
   good_until_ = until;
 }
 

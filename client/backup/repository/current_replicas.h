@@ -24,7 +24,7 @@ class CurrentReplicas {
   // These are about the position.
   bool Has(size_t node) const { return full_[node] && nodes_[node].stable_cut >= cut_; }
   // The lowest of their cuts; 0 without full replicas.
-  uint64_t cut() const { return cut_; }
+  Timestamp cut() const { return cut_; }
   // Up to here the answers stay the same.
   Position good_until() const { return *good_until_; }
 
@@ -34,7 +34,7 @@ class CurrentReplicas {
       complete_;  // of each node, the last first; those that were passed are gone
   std::vector<std::optional<Position>> doubted_until_;
   std::vector<bool> full_;
-  uint64_t cut_ = 0;
+  Timestamp cut_;
   std::optional<Position> good_until_;
 };
 

@@ -137,7 +137,7 @@ absl::Status MergedRows::MergeRow(MergedRow& row) {
 
 // Whether a record that all of lowest_ hold stays as it is.
 bool MergedRows::NoCutApplies() const {
-  return current_.cut() == 0 ||
+  return current_.cut().is_zero() ||
          std::ranges::any_of(lowest_, [&](const Source* each) { return IsCurrent(*each); });
 }
 

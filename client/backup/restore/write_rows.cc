@@ -28,7 +28,7 @@ std::string DrawId() {
 RestoreWriter::Key KeyOf(const MergedRow& row, const std::vector<const gyre::Version*>& versions,
                          const std::string& attempt) {
   RestoreWriter::Key key = {.keyspace = row.keyspace->name, .key = row.key, .versions = {}};
-  if (row.keyspace->linearizable()) key.linearizable_version = versions.front()->dot.counter;
+  if (row.keyspace->linearizable()) key.linearizable_version = versions.front()->dot.counter.bits();
   for (const gyre::Version* version : versions) {
     const std::string id = Sha256(attempt + ToString(version->dot) + row.row_key);
     key.versions.push_back(

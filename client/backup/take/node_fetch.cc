@@ -113,8 +113,8 @@ class NodeFetch {
   const BackupHead& head_;
   FetchedNode result_ = {.filling = head_.filling,
                          .manifest = {.id = head_.node,
-                                      .stable_cut = head_.stable_cut,
-                                      .cut_of_all = head_.cut_of_all,
+                                      .stable_cut = Timestamp(head_.stable_cut),
+                                      .cut_of_all = Timestamp(head_.cut_of_all),
                                       .complete = head_.complete},
                          .keyspaces = head_.keyspaces};
   std::vector<ChunkIndex::Id> marked_;

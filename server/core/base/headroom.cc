@@ -14,9 +14,9 @@ constexpr double kCalmKept = 15.0 / 16;     // at each calm window, so it rememb
 
 }  // namespace
 
-size_t Headroom::Latencies::BucketOf(Micros took) {
+size_t Headroom::Latencies::BucketOf(Duration took) {
   constexpr int kFirstBits = 9;
-  const auto micros = static_cast<uint64_t>(std::max<int64_t>(took.value, 0));
+  const auto micros = static_cast<uint64_t>(std::max<int64_t>(took.count(), 0));
   const auto bits = static_cast<int>(std::bit_width(micros));
   if (bits <= kFirstBits) return 0;
   const size_t quarter = (micros >> (bits - 3)) % kBucketsPerDoubling;
@@ -56,10 +56,10 @@ void Headroom::Latencies::EndWindow(Bulk bulk) {
   count_ = 0;
 }
 
-void Headroom::Tick(Micros now, bool calls_wait) {
+void Headroom::Tick(Instant now, bool calls_wait) {
   if (now - window_begun_ < kWindow) return;
-  const Micros lasted = now - std::exchange(window_begun_, now);
-  const uint64_t used = std::exchange(spent_, 0) * 1000 / static_cast<uint64_t>(lasted.value / 1000);
+  const Duration lasted = now - std::exchange(window_begun_, now);
+  const uint64_t used = std::exchange(spent_, 0) * 1000 / static_cast<uint64_t>(WholeMillis(lasted));
   // What is slow at the lowest rate is slow for reasons of its own, such as more load.
   Bulk bulk = used == 0 || rate_ == kRateMin ? Bulk::kLittle : Bulk::kMuch;
   if (used == 0 && !rebalancing_) bulk = Bulk::kNone;

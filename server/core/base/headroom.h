@@ -34,16 +34,16 @@ class Headroom {
   // Bulk work must end however busy the clients are: a missing replica is a risk to their data.
   static constexpr uint64_t kRateMin = 8 << 20;
   static constexpr uint64_t kRateMax = uint64_t{16} << 30;  // as good as none
-  static constexpr Micros kWindow = Millis(250);
+  static constexpr Duration kWindow = Millis(250);
 
-  void CallEnded(Micros took) { calls_.Add(took); }
+  void CallEnded(Duration took) { calls_.Add(took); }
   // As a replica, this node has stored or read a row for a client's call.
-  void PartEnded(Micros took) { parts_.Add(took); }
+  void PartEnded(Duration took) { parts_.Add(took); }
   void Spent(uint64_t cost) { spent_ += cost; }
   // During a rebalance other nodes do bulk work, even if this one does none.
   void SetRebalancing(bool rebalancing) { rebalancing_ = rebalancing; }
   // To be called in each turn. `calls_wait`: some have not ended yet.
-  void Tick(Micros now, bool calls_wait);
+  void Tick(Instant now, bool calls_wait);
   uint64_t rate() const { return rate_; }
 
  private:
@@ -52,7 +52,7 @@ class Headroom {
   // How long one kind of work takes in this window, and how long it took in calm ones.
   class Latencies {
    public:
-    void Add(Micros took) {
+    void Add(Duration took) {
       ++window_[BucketOf(took)];
       ++count_;
     }
@@ -68,7 +68,7 @@ class Headroom {
     static constexpr size_t kMarginBuckets = 3;
     using Histogram = std::array<double, kBuckets>;
 
-    static size_t BucketOf(Micros took);
+    static size_t BucketOf(Duration took);
     static std::optional<size_t> BucketOfP99(const Histogram& calls);  // nullopt: it is empty
 
     double count_ = 0;  // in this window
@@ -78,7 +78,7 @@ class Headroom {
   };
 
   uint64_t rate_ = kRateMax;
-  Micros window_begun_;
+  Instant window_begun_;
   uint64_t spent_ = 0;  // in this window
   bool rebalancing_ = false;
   Latencies calls_;
@@ -86,8 +86,8 @@ class Headroom {
 };
 
 // How long work of that cost takes at that rate.
-inline Micros TimeAtRate(uint64_t cost, uint64_t rate) {
-  return {static_cast<int64_t>(cost * 1'000'000 / rate)};
+inline Duration TimeAtRate(uint64_t cost, uint64_t rate) {
+  return Duration(static_cast<int64_t>(cost * 1'000'000 / rate));
 }
 
 }  // namespace gyre

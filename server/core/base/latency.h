@@ -10,18 +10,18 @@ namespace gyre {
 
 class LatencyQuantile {
  public:
-  void Add(Micros sample) {
+  void Add(Duration sample) {
     // A step is a fraction of the estimate, so that it adapts at any scale; 19 steps down weigh one step up.
-    const int64_t step = std::max<int64_t>(estimate_.value / 64, 19);
-    estimate_.value += sample > estimate_ ? step : -step / 19;
+    const Duration step = std::max(estimate_ / 64, Duration(19));
+    estimate_ += sample > estimate_ ? step : -step / 19;
     estimate_ = std::clamp(estimate_, kMin, kMax);
   }
-  Micros p95() const { return estimate_; }
+  Duration p95() const { return estimate_; }
 
  private:
-  static constexpr Micros kMin = Millis(2);
-  static constexpr Micros kMax = Millis(1000);
-  Micros estimate_ = Millis(20);
+  static constexpr Duration kMin = Millis(2);
+  static constexpr Duration kMax = Millis(1000);
+  Duration estimate_ = Millis(20);
 };
 
 }  // namespace gyre

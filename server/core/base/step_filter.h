@@ -17,7 +17,7 @@ namespace gyre {
 
 class StepFilter {
  public:
-  static constexpr Micros kLasting = Seconds(35);
+  static constexpr Duration kLasting = Seconds(35);
 
   // Takes a reading of the machine's clocks. The first one is believed.
   void Observe(Now reading) {
@@ -45,7 +45,7 @@ class StepFilter {
   // Both are values of Now::wall_offset_ms.
   std::optional<int64_t> believed_;
   int64_t shown_ = 0;
-  Micros shown_since_;
+  Instant shown_since_;
 };
 
 }  // namespace gyre

@@ -5,6 +5,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/core/base/overloaded.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -12,9 +13,14 @@ namespace {
 
 size_t BytesOfPromise(const std::string& row_key) { return 64 + row_key.size(); }
 
+const std::string& RowKeyIn(const FromPeer& input) {
+  return std::get<peer::Propose>(input.message.body).row_key;
+}
+
 void SendVote(const Turn& turn, const FromPeer& input, peer::Vote vote) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
-  if (asked.is_offer()) vote.refused_offer = asked.row_key;  // An offer that is stored gets a StoreReply.
+  // An offer that is stored gets a StoreReply.
+  if (std::holds_alternative<peer::Offer>(asked.request)) vote.refused_offer = asked.row_key;
   turn.Send(input.from, input.message.op, std::move(vote));
 }
 
@@ -24,7 +30,7 @@ RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored, uint64_t
     : replica_(replica),
       right_(replica, std::move(stored)),
       tokens_(first_token),
-      floor_(right_.durable().reach) {}
+      blanket_promise_(right_.durable().reach) {}
 
 absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& asked) const {
   RowKeyParts parts;
@@ -32,85 +38,104 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
-  if (asked.is_offer() && BallotOf(asked.record) != asked.ballot) return absl::StatusCode::kInvalidArgument;
+  const auto* const offer = std::get_if<peer::Offer>(&asked.request);
+  if (offer != nullptr && BallotOf(offer->record) != offer->ballot) return absl::StatusCode::kInvalidArgument;
   if (!replica_.state().CanAcceptWrite(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
   // This node's own rounds succeed without its disk. If that hangs, their rows would fill the memory.
-  if (asked.record != nullptr && replica_.disk_is_overloaded()) return absl::StatusCode::kResourceExhausted;
+  if (asked.record_bytes() > 0 && replica_.disk_is_overloaded()) return absl::StatusCode::kResourceExhausted;
   return absl::StatusCode::kOk;
 }
 
 // An offer may wait for its row or for the reach, and the token may be revoked meanwhile.
-bool RegisterAcceptor::HasValidToken(FromPeer& input) {
-  auto& offer = std::get<peer::Propose>(input.message.body);
+bool RegisterAcceptor::HasValidToken(const FromPeer& input, peer::Offer& offer) {
   if (!tokens_.IsValid(input.from, offer.token)) return false;
   return std::exchange(offer.has_waited, true) || tokens_.IsNewest(input.from, input.message.op);
 }
 
 // If the proposer's cut is behind, this node may have erased a row that is newer than the base.
-bool RegisterAcceptor::IsBaseCurrent(const peer::Propose& offer, const RecordBytes& row) const {
-  return BallotOf(row) <= offer.known && offer.cut >= replica_.cuts().forgotten;
+bool RegisterAcceptor::IsBaseCurrent(const peer::Offer& offer, const RecordBytes& row) const {
+  return BallotOf(row) <= offer.base && offer.cut >= replica_.cuts().forgotten;
 }
 
 void RegisterAcceptor::Answer(const Turn& turn, FromPeer input, bool is_reserved) {
-  const auto& asked = std::get<peer::Propose>(input.message.body);
-  const auto refuse = [&](peer::VoteResult result, uint64_t bar = 0) {
+  auto& asked = std::get<peer::Propose>(input.message.body);
+  const auto refuse = [&](peer::VoteResult result, Timestamp bar = {}) {
     SendVote(turn, input, {.result = result, .ballot = bar});
   };
-  if (asked.is_offer() && !HasValidToken(input)) return refuse(peer::VoteResult::kFailed);
+  if (auto* const offer = std::get_if<peer::Offer>(&asked.request); offer && !HasValidToken(input, *offer))
+    return refuse(peer::VoteResult::kFailed);
   if (const absl::StatusCode code = Check(turn, asked); code != absl::StatusCode::kOk) {
     return turn.Send(input.from, input.message.op, peer::Vote::Of(code));
   }
-  if (!asked.is_accept() && !right_.CanVoteOn(asked.row_key)) return refuse(peer::VoteResult::kAbstains);
+  if (!std::holds_alternative<peer::Accept>(asked.request) && !right_.CanVoteOn(asked.row_key))
+    return refuse(peer::VoteResult::kAbstains);
   if (is_reserved) return refuse(peer::VoteResult::kOutbid, Bar(asked.row_key));
   const RowTable::Entry* const row = replica_.rows().Find(asked.row_key);
   if (row == nullptr) {
     const std::string row_key = asked.row_key;
     return replica_.rows().Park(row_key, std::move(input), turn.out);
   }
-  if (asked.is_accept()) return Accept(turn, std::move(input), row->latest);
-  if (asked.is_offer() && !IsBaseCurrent(asked, row->latest))
-    return refuse(peer::VoteResult::kOutbid, BallotOf(row->latest));
-  if (asked.ballot != 0) return Prepare(turn, std::move(input), row->latest);
+  std::visit(Overloaded{[&](const peer::Read& read) { Read(turn, input, read, row->committed); },
+                        [&](const peer::Prepare& prepare) {
+                          if (TryToPromise(turn, input, prepare.ballot, prepare.room, row->latest))
+                            SendVote(turn, input, Showing(row->latest, prepare.known));
+                        },
+                        [&](peer::Accept& accept) { Accept(turn, input, std::move(accept), row->latest); },
+                        [&](peer::Offer& offer) {
+                          if (!IsBaseCurrent(offer, row->latest))
+                            return refuse(peer::VoteResult::kOutbid, BallotOf(row->latest));
+                          // Not through Accept, which may refuse a row and still keep it.
+                          if (TryToPromise(turn, input, offer.ballot, offer.room, row->latest))
+                            Store(turn, input, std::move(offer.record), offer.room);
+                        }},
+             asked.request);
+}
 
-  // The row may be a copy, which is as good as an accept only where that would not be refused. A promise that
-  // the stable cut has passed forbids nothing: what was proposed under it is with all replicas, or never will
-  // be.
-  peer::Vote vote = Showing(asked, row->committed);
-  vote.counts = Promised(asked.row_key) <= std::max(vote.ballot, replica_.cuts().gc_watermark);
+// The row may be a copy, which is as good as an accept only where that would not be refused. A promise that
+// the stable cut has passed forbids nothing: what was proposed under it is with all replicas, or never will
+// be.
+void RegisterAcceptor::Read(const Turn& turn, const FromPeer& input, const peer::Read& read,
+                            const RecordBytes& row) const {
+  peer::Vote vote = Showing(row, read.known);
+  vote.counts = Promised(RowKeyIn(input)) <= std::max(vote.ballot, replica_.cuts().gc_watermark);
   // The lack of a row is no copy of anything. Where a majority has none, no value is decided.
-  if (row->committed == nullptr) vote.counts = true;
+  if (row == nullptr) vote.counts = true;
   turn.Send(input.from, input.message.op, std::move(vote));
 }
 
-// Strictly above: so no two proposers get a majority for one ballot, which names no node.
-void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordBytes& row) {
+// Returns false if the request was refused, or waits for a new reach. The ballot must be strictly above the
+// earlier ones. It names no node, so two proposers could otherwise both get a majority for it.
+bool RegisterAcceptor::TryToPromise(const Turn& turn, FromPeer& input, Timestamp ballot, peer::Room room,
+                                    const RecordBytes& row) {
   const auto& asked = std::get<peer::Propose>(input.message.body);
-  const auto answer = [&](peer::Vote vote) { SendVote(turn, input, std::move(vote)); };
-  const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
-  if (asked.ballot <= bar) return answer({.result = peer::VoteResult::kOutbid, .ballot = bar});
+  const auto refuse = [&](peer::Vote vote) {
+    SendVote(turn, input, std::move(vote));
+    return false;
+  };
+  const Timestamp bar = std::max(Bar(asked.row_key), BallotOf(row));
+  if (ballot <= bar) return refuse({.result = peer::VoteResult::kOutbid, .ballot = bar});
   // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
   const DiskAdmission& disk = replica_.disk();
-  const absl::Status& room = asked.room == peer::Room::kPuts ? disk.room() : disk.room_for_deletes();
-  if (absl::IsResourceExhausted(room)) return answer({.result = peer::VoteResult::kNoRoom});
-  if (!replica_.disk().health().ok()) return answer(peer::Vote::Of(replica_.disk().health().code()));
-  if (!right_.ExtendReachTo(turn, asked.ballot)) {
+  if (absl::IsResourceExhausted(room == peer::Room::kPuts ? disk.room() : disk.room_for_deletes()))
+    return refuse({.result = peer::VoteResult::kNoRoom});
+  if (!disk.health().ok()) return refuse(peer::Vote::Of(disk.health().code()));
+  if (!right_.ExtendReachTo(turn, ballot)) {
     if (waiting_.size() >= kWaitingMax || waiting_bytes_ >= kWaitingBytesMax)
-      return answer({.result = peer::VoteResult::kBusy});
-    waiting_bytes_ += asked.is_offer() ? asked.record->size() : 0;
-    return waiting_.push_back(std::move(input));
+      return refuse({.result = peer::VoteResult::kBusy});
+    waiting_bytes_ += asked.record_bytes();
+    waiting_.push_back(std::move(input));
+    return false;
   }
-  Promise(asked.row_key, asked.ballot);
-  // Not through Accept, which may refuse a row and still keep it.
-  if (asked.is_offer()) return Store(turn, std::move(input));
-  answer(Showing(asked, row));
+  Promise(asked.row_key, ballot);
+  return true;
 }
 
-void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordBytes& row) {
-  const auto& asked = std::get<peer::Propose>(input.message.body);
-  const uint64_t ballot = BallotOf(asked.record);
-  const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
-  const bool below_cut = ballot <= replica_.watermarks().timestamp_floor();
-  const bool has_vote = right_.CanVoteOn(asked.row_key);
+void RegisterAcceptor::Accept(const Turn& turn, FromPeer& input, peer::Accept accept,
+                              const RecordBytes& row) {
+  const Timestamp ballot = BallotOf(accept.record);
+  const Timestamp bar = std::max(Bar(RowKeyIn(input)), BallotOf(row));
+  const bool below_cut = ballot <= replica_.watermarks().write_bound();
+  const bool has_vote = right_.CanVoteOn(RowKeyIn(input));
   if (!has_vote || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
               peer::Vote{.result = has_vote ? peer::VoteResult::kOutbid : peer::VoteResult::kAbstains,
@@ -118,40 +143,40 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
-  Store(turn, std::move(input));
+  Store(turn, input, std::move(accept.record), accept.room);
 }
 
-void RegisterAcceptor::Store(const Turn& turn, FromPeer input) {
-  auto& asked = std::get<peer::Propose>(input.message.body);
-  const uint64_t cut = replica_.row_cuts().ForRead(asked.row_key);
-  input.message.body = peer::StoreRow{.row_key = std::move(asked.row_key),
-                                      .record = std::move(asked.record),
+void RegisterAcceptor::Store(const Turn& turn, FromPeer& input, RecordBytes record, peer::Room room) {
+  std::string& row_key = std::get<peer::Propose>(input.message.body).row_key;
+  const Timestamp cut = replica_.row_cuts().ForRead(row_key);
+  input.message.body = peer::StoreRow{.row_key = std::move(row_key),
+                                      .record = std::move(record),
                                       .cut = cut,
-                                      .as_delete = asked.room == peer::Room::kDeletes};
+                                      .as_delete = room == peer::Room::kDeletes};
   replica_.StoreRow(turn, std::move(input));
 }
 
-peer::Vote RegisterAcceptor::Showing(const peer::Propose& asked, const RecordBytes& row) const {
-  const uint64_t ballot = BallotOf(row);
+peer::Vote RegisterAcceptor::Showing(const RecordBytes& row, Timestamp known) const {
+  const Timestamp ballot = BallotOf(row);
   return {.ballot = ballot,
-          .record = ballot == asked.known ? nullptr : row,
-          .cut = replica_.watermarks().timestamp_floor()};
+          .record = ballot == known ? nullptr : row,
+          .cut = replica_.watermarks().write_bound()};
 }
 
-uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
+Timestamp RegisterAcceptor::Promised(const std::string& row_key) const {
   const auto promise = promises_.find(row_key);
-  return std::max(floor_, promise == promises_.end() ? 0 : promise->second);
+  return std::max(blanket_promise_, promise == promises_.end() ? Timestamp() : promise->second);
 }
 
-uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
-  return std::max(Promised(row_key), replica_.watermarks().timestamp_floor());
+Timestamp RegisterAcceptor::Bar(const std::string& row_key) const {
+  return std::max(Promised(row_key), replica_.watermarks().write_bound());
 }
 
-void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
+void RegisterAcceptor::Promise(const std::string& row_key, Timestamp ballot) {
   // A promise only rises. It is not written down, so a restart must be able to cover it by the reach on disk.
   assert(ballot > Promised(row_key) && ballot <= right_.durable().reach);
   if (promise_bytes_ > kPromiseBytesMax) {  // as at a start
-    floor_ = std::max(floor_, right_.durable().reach);
+    blanket_promise_ = std::max(blanket_promise_, right_.durable().reach);
     promises_.clear();
     promise_bytes_ = 0;
   }
@@ -168,7 +193,7 @@ std::vector<uint32_t> RegisterAcceptor::Contested(const PageRequest& request,
   std::vector<uint32_t> places;
   for (uint32_t place = 0; place < rows.size(); ++place) {
     const Row& row = rows[place];
-    const Micros ended = promise_ended_[std::hash<std::string>()(row.row_key) % promise_ended_.size()];
+    const Instant ended = promise_ended_[std::hash<std::string>()(row.row_key) % promise_ended_.size()];
     if (!right_.CanVoteOn(row.row_key) || ended >= request.arrived ||
         Promised(row.row_key) > std::max(BallotOf(row.record), request.cut))
       places.push_back(place);
@@ -199,13 +224,13 @@ void RegisterAcceptor::Tidy(const Turn& turn) {
   right_.RetryFailedSave(turn);
 }
 
-void RegisterAcceptor::CaughtUp(const Turn& turn, uint64_t floor) {
-  floor_ = std::max(floor_, floor);
-  right_.OnCaughtUp(turn, floor);
+void RegisterAcceptor::CaughtUp(const Turn& turn, Timestamp promised) {
+  blanket_promise_ = std::max(blanket_promise_, promised);
+  right_.OnCaughtUp(turn, promised);
 }
 
-void RegisterAcceptor::CaughtUpIn(KeySpans ranges, uint64_t floor) {
-  floor_ = std::max(floor_, floor);
+void RegisterAcceptor::CaughtUpIn(KeySpans ranges, Timestamp promised) {
+  blanket_promise_ = std::max(blanket_promise_, promised);
   right_.OnCaughtUpIn(std::move(ranges));
 }
 

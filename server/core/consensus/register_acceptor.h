@@ -1,6 +1,6 @@
 // The acceptor of Paxos: this node's votes on the linearizable keys of which it is a replica.
 //
-// It answers each question of a proposer (register_proposer.h), which may be this node:
+// It answers each request of a proposer (register_proposer.h), which may be this node:
 //
 //   read      It shows its durable row, and says whether that *counts*: whether no higher ballot is promised.
 //   prepare   It promises to accept no lower ballot, and shows its latest row. The ballot must be above its
@@ -10,7 +10,7 @@
 //
 // Promises are kept only in memory. None exceeds the *reach*, one ballot that is saved for all keys
 // (voting_right.h). After a restart, the node acts as if it had promised that reach for every key. Such a
-// promise for all keys is its *floor*.
+// promise for all keys is its *blanket promise*.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -39,7 +39,7 @@ class RegisterAcceptor {
   void Tidy(const Turn& turn);
 
   // A new ballot for the key must exceed this, and also the ballot of the key's row.
-  uint64_t Bar(const std::string& row_key) const;
+  Timestamp Bar(const std::string& row_key) const;
   // The indexes of those `rows` that might not have counted for a get, because a higher ballot was promised.
   // The rows were just read for `request`. It may name too many, but never too few.
   std::vector<uint32_t> Contested(const PageRequest& request, const std::vector<Row>& rows) const;
@@ -49,10 +49,10 @@ class RegisterAcceptor {
   VotingRight& right() { return right_; }
   const VotingRight& right() const { return right_; }
   // This node has the rows of all its ranges again. No promise that it has forgotten, or that it inherits
-  // with a range, is above `floor`.
-  void CaughtUp(const Turn& turn, uint64_t floor);
+  // with a range, is above `promised`.
+  void CaughtUp(const Turn& turn, Timestamp promised);
   // The same for `ranges` only, which replace the earlier ones.
-  void CaughtUpIn(KeySpans ranges, uint64_t floor);
+  void CaughtUpIn(KeySpans ranges, Timestamp promised);
 
  private:
   static constexpr size_t kPromiseBytesMax = 16 << 20;
@@ -60,26 +60,29 @@ class RegisterAcceptor {
   static constexpr size_t kWaitingBytesMax = 64 << 20;
 
   absl::StatusCode Check(const Turn& turn, const peer::Propose& asked) const;
-  bool HasValidToken(FromPeer& input);
-  bool IsBaseCurrent(const peer::Propose& offer, const RecordBytes& row) const;
-  void Prepare(const Turn& turn, FromPeer input, const RecordBytes& row);
-  void Accept(const Turn& turn, FromPeer input, const RecordBytes& row);
-  void Store(const Turn& turn, FromPeer input);
-  peer::Vote Showing(const peer::Propose& asked, const RecordBytes& row) const;
-  uint64_t Promised(const std::string& row_key) const;
-  void Promise(const std::string& row_key, uint64_t ballot);
+  bool HasValidToken(const FromPeer& input, peer::Offer& offer);
+  bool IsBaseCurrent(const peer::Offer& offer, const RecordBytes& row) const;
+  // `input` holds the request. TryToPromise, Accept and Store may move from it.
+  void Read(const Turn& turn, const FromPeer& input, const peer::Read& read, const RecordBytes& row) const;
+  bool TryToPromise(const Turn& turn, FromPeer& input, Timestamp ballot, peer::Room room,
+                    const RecordBytes& row);
+  void Accept(const Turn& turn, FromPeer& input, peer::Accept accept, const RecordBytes& row);
+  void Store(const Turn& turn, FromPeer& input, RecordBytes record, peer::Room room);
+  peer::Vote Showing(const RecordBytes& row, Timestamp known) const;
+  Timestamp Promised(const std::string& row_key) const;
+  void Promise(const std::string& row_key, Timestamp ballot);
   void EndPromise(const Turn& turn, const std::string& row_key);
 
   Replica& replica_;
   VotingRight right_;
   ShortRoundTokens tokens_;
-  uint64_t floor_;
+  Timestamp blanket_promise_;
   // By row key. A promise ends once the key's durable row has that ballot, or a higher one.
-  absl::flat_hash_map<std::string, uint64_t> promises_;
+  absl::flat_hash_map<std::string, Timestamp> promises_;
   size_t promise_bytes_ = 0;
   // A page is read on another thread, and a promise may end meanwhile. So this records when one last did, by
   // a hash of its key.
-  std::vector<Micros> promise_ended_ = std::vector<Micros>(4096, Micros{-1});
+  std::vector<Instant> promise_ended_ = std::vector<Instant>(4096, Instant::min());
   std::vector<FromPeer> waiting_;  // Prepares and offers whose ballot is above the reach on disk.
   size_t waiting_bytes_ = 0;       // Of their rows.
 };

@@ -69,7 +69,7 @@ std::optional<WriteOutcome> RefusalByRead(const Register& state, const RegisterC
 class RegisterDraft {
  public:
   struct Moment {
-    uint64_t ballot = 0;
+    Timestamp ballot;
     uint64_t now_ms = 0;
     uint64_t cut_ms = 0;    // up to which a replica may have collected the row
     uint64_t drift_ms = 0;  // how far a stamp may be ahead

@@ -53,7 +53,7 @@ std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOu
 }  // namespace
 
 uint64_t RegisterProposer::NowMs(const Turn& turn) const {
-  return std::max(clock_.Ms(turn.now), MillisOfCounter(replica_.watermarks().timestamp_floor()));
+  return std::max(clock_.Ms(turn.now), replica_.watermarks().write_bound().millis());
 }
 
 // The first replica is more likely to remember what became of an earlier attempt, unless this node does.
@@ -125,7 +125,7 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_shortcut) 
 }
 
 // Under a new name, so that answers to the stage before find nobody.
-void RegisterProposer::Enter(const Turn& turn, Round& round, Stage stage, Micros patience) {
+void RegisterProposer::Enter(const Turn& turn, Round& round, Stage stage, Duration patience) {
   auto entry = rounds_.extract(round.op);
   entry.key() = next_op_;
   rounds_.insert(rounds_.end(), std::move(entry));
@@ -137,7 +137,7 @@ void RegisterProposer::Enter(const Turn& turn, Round& round, Stage stage, Micros
   WakeBy(round, round.until);
 }
 
-void RegisterProposer::WakeBy(Round& round, Micros when) {
+void RegisterProposer::WakeBy(Round& round, Instant when) {
   round.until = std::min(round.until, when);
   wake_ = std::min(wake_.value_or(when), when);
 }
@@ -145,13 +145,13 @@ void RegisterProposer::WakeBy(Round& round, Micros when) {
 // With three of five replicas in this region, no write waits for the other two, so writes could overfill the
 // link. A first attempt therefore leaves out those that are late. Returns how much longer the stage must wait
 // for the rest.
-Micros RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes) {
-  constexpr Micros kLagMax = Seconds(2);
+Duration RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes) {
+  constexpr Duration kLagMax = Seconds(2);
   round.spared = 0;
   if (!turn.spans_regions()) return {};
   const bool needed =
       round.failures > 0 || NeedsFarReplicas(turn, round.replicas, MajoritiesOf(round.replicas));
-  Micros lag;
+  Duration lag = {};
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
     if (!turn.Up(round.replicas[slot]) || !turn.IsFar(round.replicas[slot])) continue;
     LinkPace& pace = turn.PaceOf(round.replicas[slot]);
@@ -166,14 +166,14 @@ Micros RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_t 
 }
 
 // A second round would send a large row again, after the first. So the row gets the time of a slow link.
-Micros RegisterProposer::PatienceOf(const Round& round) {
+Duration RegisterProposer::PatienceOf(const Round& round) {
   constexpr uint64_t kSlowLinkBytesPerSecond = 250'000;
-  return Micros{kPatience.value * (1 + round.failures)} +
+  return kPatience * (1 + round.failures) +
          TimeAtRate(round.record ? round.record->size() : 0, kSlowLinkBytesPerSecond);
 }
 
 void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, Quorum::Slots unasked) {
-  const Micros far_lag = SpareOrAwaitFar(turn, round, round.record ? round.record->size() : 0);
+  const Duration far_lag = SpareOrAwaitFar(turn, round, round.record ? round.record->size() : 0);
   Enter(turn, round, stage, PatienceOf(round) + far_lag);
   round.unasked = unasked;
   Quorum& quorum = round.tally.quorum = MajoritiesOf(round.replicas);
@@ -196,21 +196,25 @@ void RegisterProposer::AskTheRest(const Turn& turn, Round& round) {
 }
 
 void RegisterProposer::Send(const Turn& turn, const Round& round, Quorum::Slots slots) const {
-  const bool offers = round.stage == Stage::kOffering;
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
     if ((slots >> slot & 1) == 0 || round.tally.quorum.Answered(slot)) continue;
     const NodeId node = round.replicas[slot];
-    const uint64_t token = offers ? acceptor_.tokens().ReceivedFrom(node) : 0;
-    assert(offers == (token != 0));  // Without its token, an offer would be an accept.
-    turn.Send(node, round.op,
-              peer::Propose{.row_key = round.row_key,
-                            .ballot = offers || round.stage == Stage::kPreparing ? round.ballot : 0,
-                            .known = round.stage == Stage::kAccepting ? 0 : round.base,
-                            .record = round.record,
-                            .room = round.room,
-                            .token = token,
-                            .cut = offers ? round.cut : 0});
+    turn.Send(node, round.op, peer::Propose{round.row_key, RequestFor(round, node)});
   }
+}
+
+peer::Propose::Request RegisterProposer::RequestFor(const Round& round, NodeId node) const {
+  assert(round.stage != Stage::kPausing);
+  if (round.stage == Stage::kPreparing)
+    return peer::Prepare{.ballot = round.ballot, .known = round.base, .room = round.room};
+  if (round.stage == Stage::kAccepting) return peer::Accept{round.record, round.room};
+  if (round.stage != Stage::kOffering) return peer::Read{round.base};
+  return peer::Offer{.ballot = round.ballot,
+                     .base = round.base,
+                     .record = round.record,
+                     .room = round.room,
+                     .token = acceptor_.tokens().ReceivedFrom(node),
+                     .cut = round.cut};
 }
 
 void RegisterProposer::Answered(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::Vote vote) {
@@ -230,14 +234,14 @@ void RegisterProposer::SendMissedRow(const Turn& turn, NodeId to, const std::str
     const Message again = {0, peer::Vote{.refused_offer = row_key}};
     return replica_.rows().Park(row_key, FromPeer{to, turn.layouts.mark(), again}, turn.out);
   }
-  if (row->latest != nullptr) turn.Send(to, 0, peer::Propose{.row_key = row_key, .record = row->latest});
+  if (row->latest != nullptr) turn.Send(to, 0, peer::Propose{row_key, peer::Accept{row->latest}});
 }
 
 void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote) {
   Tally& tally = round.tally;
   const int slot = round.replicas.SlotOf(from);
   if (round.stage == Stage::kPausing || slot < 0 || tally.quorum.Answered(slot)) return;
-  if (vote.record == nullptr && vote.ballot != 0) vote.record = tally.own;
+  if (vote.record == nullptr && !vote.ballot.is_zero()) vote.record = tally.own;
   round.bar = std::max(round.bar, vote.ballot);
   tally.cut = std::max(tally.cut, vote.cut);
   tally.results[static_cast<size_t>(slot)] = vote.result;
@@ -304,9 +308,9 @@ void RegisterProposer::Lost(const Turn& turn, Round& round) {
       return RefuseForRoom(turn, round, absl::ResourceExhaustedError(why));
     return GiveUp(round, absl::UnavailableError(why));
   }
-  const auto most = static_cast<uint64_t>(kPauseFirst.value) << std::min(round.failures - 1, kDoublingsMax);
+  const auto most = static_cast<uint64_t>(kPauseFirst.count()) << std::min(round.failures - 1, kDoublingsMax);
   Enter(turn, round, Stage::kPausing,
-        Micros{static_cast<int64_t>(PlaceInRound(turn.self.value, round.op) % most)});
+        Duration(static_cast<int64_t>(PlaceInRound(turn.self.value, round.op) % most)));
 }
 
 // Returns the commands that yield to their callers. False: none is left, and the round is gone.

@@ -90,7 +90,7 @@ class RegisterProposer {
   // Discards all answers so far, because the replicas have changed, or one has forgotten what it said.
   void StartOver(const Turn& turn);
   void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const { return wake_; }
+  std::optional<Instant> next_deadline() const { return wake_; }
 
   // The time by which values expire, in milliseconds since 1970.
   uint64_t NowMs(const Turn& turn) const;
@@ -102,10 +102,10 @@ class RegisterProposer {
   using Tally = Round::Tally;
   using Waiting = Round::Waiting;
 
-  static constexpr Micros kPatience = Millis(400);   // For one stage. It grows with each failure.
-  static constexpr Micros kStragglers = Millis(20);  // For the rest, after answers that were not enough.
-  static constexpr Micros kOwnDisk = Millis(10);     // Before the peers are asked in its place.
-  static constexpr Micros kPauseFirst = Millis(2);
+  static constexpr Duration kPatience = Millis(400);   // For one stage. It grows with each failure.
+  static constexpr Duration kStragglers = Millis(20);  // For the rest, after answers that were not enough.
+  static constexpr Duration kOwnDisk = Millis(10);     // Before the peers are asked in its place.
+  static constexpr Duration kPauseFirst = Millis(2);
   static constexpr int kDoublingsMax = 6;
   static constexpr int kRefusalsMax = 3;  // Consecutive rounds that no higher ballot would have won.
 
@@ -113,12 +113,13 @@ class RegisterProposer {
   // Without `may_shortcut`, the round neither reads first nor is short, because this node's row may be stale.
   void Begin(const Turn& turn, Round& round, bool may_shortcut);
   bool MayBeShort(const Turn& turn, const ReplicaSet& replicas, std::string_view row_key) const;
-  void Enter(const Turn& turn, Round& round, Stage stage, Micros patience);
+  void Enter(const Turn& turn, Round& round, Stage stage, Duration patience);
   void Ask(const Turn& turn, Round& round, Stage stage, Quorum::Slots unasked = 0);
   void AskTheRest(const Turn& turn, Round& round);
   void Send(const Turn& turn, const Round& round, Quorum::Slots slots) const;
-  static Micros SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
-  static Micros PatienceOf(const Round& round);
+  peer::Propose::Request RequestFor(const Round& round, NodeId node) const;
+  static Duration SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
+  static Duration PatienceOf(const Round& round);
   void SendMissedRow(const Turn& turn, NodeId to, const std::string& row_key);
   void Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote);
   void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state,
@@ -128,7 +129,7 @@ class RegisterProposer {
   void RefuseForRoom(const Turn& turn, Round& round, const absl::Status& why);
   void GiveUp(Round& round, const absl::Status& why);
   void Remove(Round& round);
-  void WakeBy(Round& round, Micros when);
+  void WakeBy(Round& round, Instant when);
   template <typename Visit>
   void ForEachRound(Visit visit);
 
@@ -155,7 +156,7 @@ class RegisterProposer {
   OpId& next_op_;
   std::map<OpId, Round> rounds_;  // By Round::op.
   absl::flat_hash_map<std::string_view, Round*> by_key_;
-  std::optional<Micros> wake_;  // No round is due before this time.
+  std::optional<Instant> wake_;  // No round is due before this time.
   std::vector<Ended> ended_;
   DecidedWrites decided_;
   RivalProposals rivals_;

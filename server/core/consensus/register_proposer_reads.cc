@@ -65,7 +65,7 @@ void RegisterProposer::CountRead(const Turn& turn, Round& round, int slot, const
     if (verdict == Verdict::kLost || tally.quorum.all_answered())
       return Begin(turn, round, /*may_shortcut=*/false);
     if (round.unasked != 0 && (!vote.counts || heard.verdict() == Verdict::kMet)) AskTheRest(turn, round);
-    const Micros late_start = round.spare_reader != 0 ? turn.now.steady - round.begun : Micros{};
+    const Duration late_start = round.spare_reader != 0 ? turn.now.steady - round.begun : Duration();
     if (heard.verdict() == Verdict::kMet) WakeBy(round, turn.now.steady + kStragglers + late_start);
     return;
   }

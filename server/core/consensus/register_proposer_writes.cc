@@ -39,8 +39,8 @@ void RegisterProposer::Prepare(const Turn& turn, Round& round) {
   if (!clock_.checked() && !clock_.slowest_other && std::ranges::any_of(round.replicas.ids(), can_tell))
     return Enter(turn, round, Stage::kPausing, kPauseFirst);
 
-  round.bar = std::max(
-      {round.bar, round.ballot, round.base, acceptor_.Bar(round.row_key), CounterOfMillis(NowMs(turn))});
+  round.bar = std::max({round.bar, round.ballot, round.base, acceptor_.Bar(round.row_key),
+                        Timestamp::FromMillis(NowMs(turn))});
   if (round.bar >= kBallotMax)
     return GiveUp(
         round, absl::DataLossError("the key has reached the highest possible Paxos ballot; use another key"));
@@ -120,7 +120,7 @@ void RegisterProposer::Propose(const Turn& turn, Round& round) {
          (round.is_short || round.tally.quorum.verdict() == Verdict::kMet));
   absl::StatusOr<std::optional<Register>> base = DecodeRegister(round.tally.highest);
   if (!base.ok()) return GiveUp(round, base.status());
-  DropLateWrites(round, std::max(NowMs(turn), MillisOfCounter(round.ballot)));
+  DropLateWrites(round, std::max(NowMs(turn), round.ballot.millis()));
   if (round.waiting.empty()) return Remove(round);
   if (!round.is_short && FoundNothingToWrite(round)) {
     ++counters_.reads;
@@ -128,7 +128,7 @@ void RegisterProposer::Propose(const Turn& turn, Round& round) {
   }
   if (!clock_.checked() && !GoesOnWithoutTime(turn, round, base->has_value() && (*base)->expires_ms != 0))
     return;
-  const uint64_t cut_ms = MillisOfCounter(round.tally.cut);
+  const uint64_t cut_ms = round.tally.cut.millis();
   RegisterDraft draft(*std::move(base),
                       {round.ballot, std::max(NowMs(turn), cut_ms), cut_ms, clock_.drift_ms});
   uint64_t writes = 0;

@@ -39,8 +39,8 @@ struct RegisterRound {
     Quorum quorum;
     RecordBytes own;      // This node's row. A replica with the same row does not send it.
     RecordBytes highest;  // The row with the highest ballot among the promises.
-    uint64_t cut = 0;     // The highest Vote::cut.
-    std::array<uint64_t, Quorum::kSlotsMax> rows = {};  // The ballot of each replica's row.
+    Timestamp cut;        // The highest Vote::cut.
+    std::array<Timestamp, Quorum::kSlotsMax> rows = {};  // The ballot of each replica's row.
     std::array<peer::VoteResult, Quorum::kSlotsMax> results = {};
     bool may_be_stored = false;  // A peer has failed, rather than refused, while the row was offered.
   };
@@ -54,24 +54,24 @@ struct RegisterRound {
   std::vector<Waiting> waiting;  // Never empty.
   ReplicaSet replicas;
   int failures = 0;         // Lost rounds since the last decided one.
-  uint64_t bar = 0;         // The next ballot must exceed this.
+  Timestamp bar;            // The next ballot must exceed this.
   bool has_loaded = false;  // It has been in kLoading.
 
   // The current stage.
   Stage stage = Stage::kPausing;
   OpId op = 0;  // Identifies its questions and answers.
-  Micros begun;
-  Micros until;
+  Instant begun;
+  Instant until;
   Quorum::Slots unasked = 0;       // These replicas are asked later, if at all.
   Quorum::Slots spared = 0;        // These are behind a late link, and are not asked.
   Quorum::Slots spare_reader = 0;  // In kReading, the replica that was not asked at first.
   Tally tally;
 
   // The current ballot.
-  uint64_t ballot = 0;
+  Timestamp ballot;
   bool is_short = false;
-  uint64_t base = 0;                    // The ballot of this node's row.
-  uint64_t cut = 0;                     // This node's stable cut, from before it read that row.
+  Timestamp base;                       // The ballot of this node's row.
+  Timestamp cut;                        // This node's stable cut, from before it read that row.
   peer::Room room = peer::Room::kPuts;  // The disk space that the replicas must have to promise.
   std::shared_ptr<const Register> proposed;
   RecordBytes record;  // `proposed`, encoded.

@@ -17,15 +17,15 @@ namespace gyre {
 // lost round, but never correctness. Not thread-safe.
 class RivalProposals {
  public:
-  static constexpr Micros kQuietAfter = Millis(50);
+  static constexpr Duration kQuietAfter = Millis(50);
 
-  void Note(std::string_view row_key, Micros now) {
+  void Note(std::string_view row_key, Instant now) {
     entries_.resize(kEntries);
     const size_t hash = std::hash<std::string_view>()(row_key);
     entries_[hash % kEntries] = {hash, now + kQuietAfter};
   }
 
-  bool IsQuiet(std::string_view row_key, Micros now) const {
+  bool IsQuiet(std::string_view row_key, Instant now) const {
     if (entries_.empty()) return true;
     const size_t hash = std::hash<std::string_view>()(row_key);
     const Entry& entry = entries_[hash % kEntries];
@@ -36,7 +36,7 @@ class RivalProposals {
   static constexpr size_t kEntries = 4096;
   struct Entry {
     size_t hash = 0;
-    Micros quiet_at;
+    Instant quiet_at;
   };
 
   std::vector<Entry> entries_;

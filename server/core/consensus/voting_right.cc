@@ -34,9 +34,9 @@ bool VotingRight::CanServe(const Turn& turn, const peer::FetchPage& page) const 
   return keyspace == nullptr || !keyspace->linearizable();
 }
 
-bool VotingRight::ExtendReachTo(const Turn& turn, uint64_t ballot) {
-  if (ballot + kLease / 2 > (is_saving_ ? current_ : durable_).reach) {
-    current_.reach = std::max(current_.reach, ballot + kLease);
+bool VotingRight::ExtendReachTo(const Turn& turn, Timestamp ballot) {
+  if (ballot.PlusMillis(kLeaseMs / 2) > (is_saving_ ? current_ : durable_).reach) {
+    current_.reach = std::max(current_.reach, ballot.PlusMillis(kLeaseMs));
     Save(turn);
   }
   return ballot <= durable_.reach;
@@ -52,10 +52,10 @@ void VotingRight::RetryFailedSave(const Turn& turn) {
 }
 
 bool VotingRight::OnReachHeard(const Turn& turn, NodeId member, const peer::Reach& said) {
-  const bool older =
-      !forgot() && said.of_you > reach_at_start_ && said.of_you < first_raised_to_.value_or(UINT64_MAX);
+  const bool older = !forgot() && said.of_you > reach_at_start_ &&
+                     said.of_you < first_raised_to_.value_or(kTimestampInfinite);
   const auto heard = current_.heard.find(member.value);
-  const bool news = said.reach > (heard == current_.heard.end() ? 0 : heard->second);
+  const bool news = said.reach > (heard == current_.heard.end() ? Timestamp() : heard->second);
   // As if that were saved already, so that the next vote waits until the catch-up is saved.
   if (older) current_.forgot = durable_.forgot = true;
   if (news) current_.heard[member.value] = said.reach;
@@ -63,10 +63,10 @@ bool VotingRight::OnReachHeard(const Turn& turn, NodeId member, const peer::Reac
   return older;
 }
 
-void VotingRight::OnCaughtUp(const Turn& turn, uint64_t floor) {
-  current_.reach = std::max(current_.reach, floor);
+void VotingRight::OnCaughtUp(const Turn& turn, Timestamp promised) {
+  current_.reach = std::max(current_.reach, promised);
   // The members still report the reach of the lost store, which must not look like an older copy.
-  if (std::exchange(current_.forgot, false)) first_raised_to_ = 0;
+  if (std::exchange(current_.forgot, false)) first_raised_to_ = Timestamp();
   if (replica_.refilling()) {
     durable_.forgot = false;  // There are no registers, and a restart would find the mark of the refill.
   } else {

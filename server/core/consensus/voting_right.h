@@ -57,7 +57,7 @@ class VotingRight {
 
   // Begins to save a higher reach if `ballot` comes close to it. Returns whether the reach on disk covers
   // `ballot`, so that it may be promised.
-  bool ExtendReachTo(const Turn& turn, uint64_t ballot);
+  bool ExtendReachTo(const Turn& turn, Timestamp ballot);
   // A batch with Outbox::voter has ended.
   void OnSaveEnded(const VoterState& saved, bool ok);
   // To be called about once a second.
@@ -66,15 +66,15 @@ class VotingRight {
   // A member has told its reach, and the highest that it has heard from this node. Returns true if that
   // shows this store to be an older copy.
   bool OnReachHeard(const Turn& turn, NodeId member, const peer::Reach& said);
-  // No forgotten promise is above `floor`, which therefore becomes part of the reach.
-  void OnCaughtUp(const Turn& turn, uint64_t floor);
+  // No forgotten promise is above `promised`, which therefore becomes part of the reach.
+  void OnCaughtUp(const Turn& turn, Timestamp promised);
   // `ranges` replace the earlier ones.
   void OnCaughtUpIn(KeySpans ranges) { caught_up_ = std::move(ranges); }
   // The store's mark of a refill is about to be erased. Until now, it has stood for `forgot` on disk.
   void OnRefillComplete(const Turn& turn);
 
  private:
-  static constexpr uint64_t kLease = CounterOfMillis(400);
+  static constexpr uint64_t kLeaseMs = 400;
 
   void Save(const Turn& turn);
 
@@ -84,8 +84,8 @@ class VotingRight {
   bool is_saving_ = false;  // `current_` is on its way to the disk.
   KeySpans caught_up_;
   // A peer that reports a reach between these two proves that this store is an older copy.
-  uint64_t reach_at_start_;
-  std::optional<uint64_t> first_raised_to_;
+  Timestamp reach_at_start_;
+  std::optional<Timestamp> first_raised_to_;
 };
 
 }  // namespace gyre

@@ -8,7 +8,7 @@
 
 namespace gyre {
 
-void CallOp::SetAlarm(Micros when) const { env_.ops.SetAlarm(when, id()); }
+void CallOp::SetAlarm(Instant when) const { env_.ops.SetAlarm(when, id()); }
 
 void CallOp::Reply(const Turn& turn, CallResult&& result) {
   assert(!has_replied_);

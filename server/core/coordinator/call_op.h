@@ -44,7 +44,7 @@ class CallOp {
   const Origin& origin() const { return origin_; }
   bool has_replied() const { return has_replied_; }
 
-  void SetAlarm(Micros when) const;
+  void SetAlarm(Instant when) const;
   void Reply(const Turn& turn, CallResult&& result);
   void ReplyError(const Turn& turn, absl::Status status);
   // In place of a reply: a new operation takes over the call, while this one lingers.

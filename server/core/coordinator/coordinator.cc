@@ -30,7 +30,7 @@ Coordinator::Coordinator(const NodeLimits& limits, Replica& replica, const Regis
       replies_(env_.limits),
       proposer_(replica, acceptor, clock, ops_.id_sequence()) {}
 
-void Coordinator::Begin(const Turn& turn, const Origin& origin, Call&& call, Micros deadline) {
+void Coordinator::Begin(const Turn& turn, const Origin& origin, Call&& call, Instant deadline) {
   if (turn.view() == nullptr) {
     return Refuse(turn, origin,
                   absl::UnavailableError(

@@ -23,7 +23,7 @@ class Coordinator {
               OpId first_op);
 
   // A call from a client, or one that a peer has forwarded. `deadline` is on the steady clock.
-  void Begin(const Turn& turn, const Origin& origin, Call&& call, Micros deadline);
+  void Begin(const Turn& turn, const Origin& origin, Call&& call, Instant deadline);
   void Refuse(const Turn& turn, const Origin& origin, absl::Status status) {
     replies_.Fail(turn, origin, std::move(status));
   }
@@ -36,7 +36,7 @@ class Coordinator {
   void PingAnswered(const Turn& turn, NodeId from, OpId id) {
     env_.silent_peers.NotePingAnswered(turn, from, id);
   }
-  void HeartbeatHeard(const Turn& turn, NodeId from, Micros interval) {
+  void HeartbeatHeard(const Turn& turn, NodeId from, Duration interval) {
     env_.silent_peers.NoteHeartbeat(turn, from, interval);
   }
 
@@ -55,8 +55,8 @@ class Coordinator {
   void SetFull(FullPartitions full) { env_.full_partitions = std::move(full); }
 
   void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const {
-    if (env_.replace_gate.has_next() || env_.register_gate.has_next()) return Micros{0};
+  std::optional<Instant> next_deadline() const {
+    if (env_.replace_gate.has_next() || env_.register_gate.has_next()) return Instant();
     return Earlier(proposer_.next_deadline(), ops_.next_alarm());
   }
 

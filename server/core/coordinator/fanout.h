@@ -28,11 +28,11 @@ class Fanout {
 
   // Permits an extension for a quarter of the time to `deadline`, and for a second at most. It has no effect
   // on a read from less than a majority, which promises no recent value.
-  void AllowExtension(Micros now, Micros deadline) {
+  void AllowExtension(Instant now, Instant deadline) {
     if (2 * quorum_.need() > replicas_.size()) extend_until_ = EndOfExtension(now, deadline);
   }
-  static Micros EndOfExtension(Micros begun, Micros deadline) {
-    return begun + std::min(Seconds(1), Micros{(deadline - begun).value / 4});
+  static Instant EndOfExtension(Instant begun, Instant deadline) {
+    return begun + std::min(Seconds(1), (deadline - begun) / 4);
   }
 
   // Asks as many replicas as must answer, in AskNext's order. Replicas that are down count as failed at once.
@@ -91,7 +91,7 @@ class Fanout {
   }
 
   // Set while the quorum is met, and the read is pending only because it is extended.
-  std::optional<Micros> extended_until() const {
+  std::optional<Instant> extended_until() const {
     const bool extended = extend_until_ && quorum_.verdict() == Verdict::kMet && !quorum_.all_answered();
     return extended ? extend_until_ : std::nullopt;
   }
@@ -104,7 +104,7 @@ class Fanout {
     return false;
   }
   // For alarms. Returns true if the extension has now run out, so that the verdict is kMet.
-  bool EndExtensionIfDue(Micros now) {
+  bool EndExtensionIfDue(Instant now) {
     if (!extended_until() || now < *extend_until_) return false;
     extend_until_.reset();
     return true;
@@ -152,7 +152,7 @@ class Fanout {
   ReplicaSet replicas_;
   Quorum quorum_;
   Quorum::Slots asked_ = 0;
-  std::optional<Micros> extend_until_;  // Unset if the read may not be extended, or no longer needs to be.
+  std::optional<Instant> extend_until_;  // Unset if the read may not be extended, or no longer needs to be.
 };
 
 }  // namespace gyre

@@ -39,14 +39,14 @@ std::optional<ForwardOp::KeyCall> ForwardOp::RegisterRetryOf(KeyCall call) {
 }
 
 void ForwardOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
-                      Micros deadline) {
+                      Instant deadline) {
   assert(!origin.forwarded_by);
   assert(to != turn.self);
   env.ops.Add<ForwardOp>(env.ops.NewId(), deadline, env, origin, to, deadline).Send(turn, std::move(call));
 }
 
 void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
-  const Micros left = deadline_ - turn.now.steady;
+  const Duration left = deadline_ - turn.now.steady;
   const auto* const put = std::get_if<PutCall>(&call);
   value_bytes_ = put == nullptr ? 0 : put->value.size();
   patience_ = SilentPeers::Patience(left);
@@ -54,7 +54,7 @@ void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
   const KeyspaceSpec& keyspace = *turn.view()->Keyspace(origin().keyspace);
   is_linearizable_ = keyspace.linearizable();
   // The other node gets a shorter timeout, so that its more specific error arrives before this node gives up.
-  const Micros timeout = {left.value - left.value / 10};
+  const Duration timeout = left - left / 10;
   std::visit(
       [&](auto& each) {
         keyspace_ = each.keyspace;

@@ -23,9 +23,9 @@ class ForwardOp final : public CallOp {
   static std::optional<KeyCall> RegisterRetryOf(KeyCall call);
   // REQUIRES: `origin.keyspace` is set.
   static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
-                    Micros deadline);
+                    Instant deadline);
 
-  ForwardOp(OpId id, OpEnv& env, const Origin& origin, NodeId to, Micros deadline)
+  ForwardOp(OpId id, OpEnv& env, const Origin& origin, NodeId to, Instant deadline)
       : CallOp(id, env, origin), to_(to), deadline_(deadline) {}
 
   void OnForwardReply(const Turn& turn, NodeId from, CallResult&& result);
@@ -42,13 +42,13 @@ class ForwardOp final : public CallOp {
   bool is_get() const { return origin().operation == Operation::kGet; }
 
   const NodeId to_;
-  const Micros deadline_;
+  const Instant deadline_;
   std::string keyspace_;
   std::string key_;
   size_t value_bytes_ = 0;
   bool is_linearizable_ = false;
-  Micros patience_;
-  Micros check_at_;
+  Duration patience_ = {};
+  Instant check_at_;
   std::optional<KeyCall> retry_;  // Set if the call may fail over.
   uint64_t client_retries_ms_ = UINT64_MAX;
 };

@@ -83,7 +83,7 @@ const CutRecord* Gather::CommonAnswer() const {
   return first;
 }
 
-uint64_t Gather::highest_cut() const {
+Timestamp Gather::highest_cut() const {
   return std::ranges::max_element(records_.begin(), records_.begin() + fanout_.replicas().size(), {},
                                   &CutRecord::cut)
       ->cut;

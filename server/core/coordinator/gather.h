@@ -65,7 +65,7 @@ class Gather {
   // One of the good answers if they all hold the same record, or else nullptr. Such answers need no merge and
   // no repair. The record has not been checked for damage. Valid while this object is unchanged.
   const CutRecord* CommonAnswer() const;
-  uint64_t highest_cut() const;  // of the answers
+  Timestamp highest_cut() const;  // of the answers
   // Whether the answers are ambiguous. Suppose that replica A has returned an old value, and replica C lacks
   // it, under a stable cut that was unknown when the read began. Either C has lost the value, or it was
   // deleted and garbage-collected after A answered. A new read that starts from that cut tells which.
@@ -84,8 +84,8 @@ class Gather {
   WriteId write_id_;
   uint64_t limit_ms_ = 0;
   Recall recall_;
-  uint64_t forgotten_ = 0;  // these two as in Cuts, at the start
-  uint64_t highest_ = 0;
+  Timestamp forgotten_;  // these two as in Cuts, at the start
+  Timestamp highest_;
   bool marks_ = true;
   bool without_values_ = false;
   Quorum::Slots good_ = 0;  // bit per slot: records_ holds its answer

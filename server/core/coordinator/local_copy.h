@@ -45,7 +45,7 @@ class LocalCopy {
   absl::Status CheckHintIsRecent(const RecordBytes& record) const;
 
   // The stable cut up to which this copy has seen all writes. A hint guarantees nothing.
-  uint64_t cut() const { return is_hint() ? 0 : replica_.row_cuts().ForRead(request_.row_key); }
+  Timestamp cut() const { return is_hint() ? Timestamp() : replica_.row_cuts().ForRead(request_.row_key); }
 
   // Starts to write the record to disk. This node then sends itself a StoreReply for `op`.
   void Store(const Turn& turn, OpId op, const WriteBase& base, RecordBytes record) const;

@@ -34,16 +34,16 @@ class Objections {
   bool OnRow(const std::string& row, ConflictRule rule);
 
   peer::OrderCheck check() const { return check_; }
-  bool any() const { return above_ != 0; }
+  bool any() const { return !above_.is_zero(); }
   // The counter that the second round must exceed. REQUIRES: any().
-  uint64_t above() const { return above_; }
+  Timestamp above() const { return above_; }
   // Whether the key had no value at `now_ms`, by all rows so far. False without KeepVersionsOf.
   bool FoundNoValue(uint64_t now_ms) const { return found_ && VisibleVersions(*found_, now_ms).empty(); }
 
  private:
   peer::OrderCheck check_ = peer::OrderCheck::kNone;
   Dot write_;
-  uint64_t above_ = 0;
+  Timestamp above_;
   std::unique_ptr<Record> found_;  // without values
 };
 

@@ -23,7 +23,7 @@ namespace gyre {
 
 // A replica refuses requests from a node with an outdated layout. The operation tries again after this delay,
 // in which its node fetches the new layout.
-inline constexpr Micros kLayoutRetryDelay = Millis(20);
+inline constexpr Duration kLayoutRetryDelay = Millis(20);
 
 // The observed latency of reads, which decides when a read is hedged. Reads that need another region have
 // their own estimate. With a shared one, local reads would hedge too late, or remote reads always.

@@ -36,7 +36,7 @@ OpId OpTable::Oldest() const {
   return oldest;
 }
 
-void OpTable::SetAlarm(Micros when, OpId id) {
+void OpTable::SetAlarm(Instant when, OpId id) {
   // Most operations end long before their deadline, so obsolete alarms would pile up.
   constexpr size_t kObsoleteMax = 1024;
   if (alarms_.size() > 4 * ops_.size() + kObsoleteMax) {
@@ -47,7 +47,7 @@ void OpTable::SetAlarm(Micros when, OpId id) {
   std::push_heap(alarms_.begin(), alarms_.end(), std::greater<>());
 }
 
-std::optional<OpId> OpTable::TakeDueAlarm(Micros now) {
+std::optional<OpId> OpTable::TakeDueAlarm(Instant now) {
   if (alarms_.empty() || alarms_.front().when > now) return std::nullopt;
   const OpId id = alarms_.front().id;
   std::pop_heap(alarms_.begin(), alarms_.end(), std::greater<>());
@@ -55,7 +55,7 @@ std::optional<OpId> OpTable::TakeDueAlarm(Micros now) {
   return id;
 }
 
-std::optional<Micros> OpTable::next_alarm() const {
+std::optional<Instant> OpTable::next_alarm() const {
   return alarms_.empty() ? std::nullopt : std::optional(alarms_.front().when);
 }
 

@@ -36,7 +36,7 @@ class OpTable {
 
   // Constructs Op(id, arguments...), which never moves in memory. REQUIRES: `id` is from NewId.
   template <typename Op, typename... Arguments>
-  Op& Add(OpId id, Micros first_alarm, Arguments&&... arguments) {
+  Op& Add(OpId id, Instant first_alarm, Arguments&&... arguments) {
     assert(id < next_id_);
     SetAlarm(first_alarm, id);
     Entry& entry = ops_[id];
@@ -61,10 +61,10 @@ class OpTable {
   OpId Oldest() const;
   size_t calls_in_flight() const { return ops_.size() - lingering_; }
 
-  void SetAlarm(Micros when, OpId id);
+  void SetAlarm(Instant when, OpId id);
   // Removes the earliest alarm if it is due. Its operation may have ended.
-  std::optional<OpId> TakeDueAlarm(Micros now);
-  std::optional<Micros> next_alarm() const;
+  std::optional<OpId> TakeDueAlarm(Instant now);
+  std::optional<Instant> next_alarm() const;
   size_t alarms() const { return alarms_.size(); }
 
   // Marks an operation as lingering, with `bytes` of records. Beyond a limit the oldest ones are stopped,
@@ -78,7 +78,7 @@ class OpTable {
     std::optional<size_t> lingering_bytes;
   };
   struct Alarm {
-    Micros when;
+    Instant when;
     OpId id = 0;
     auto operator<=>(const Alarm&) const = default;
   };

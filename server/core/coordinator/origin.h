@@ -16,7 +16,7 @@ struct Origin {
   Operation operation = Operation::kGet;
   std::optional<ReplicaCount::How> quorum;
   uint32_t keyspace = 0;  // once it is found
-  Micros arrived;
+  Instant arrived;
   OpId op = 0;  // what works on it here, once something does
   // If not 0, the call is a get of this SettleOp, for the row at `place` of its page.
   OpId settles_for = 0;

@@ -19,15 +19,15 @@ namespace {
 // key first.
 bool WritesMayBeAheadOfClock(const Turn& turn, const OpEnv& env, const Record& local) {
   const bool clock_may_be_behind = env.step_filter.step_ms() > 0 || !env.clock.checked();
-  const uint64_t newest =
-      std::max({env.replica.clock().newest(), env.replica.watermarks().timestamp_floor(), local.seen.Max()});
-  return clock_may_be_behind || newest > CounterOfMillis(turn.time_ms + env.limits.drift_ms);
+  const Timestamp newest =
+      std::max({env.replica.clock().newest(), env.replica.watermarks().write_bound(), local.seen.Max()});
+  return clock_may_be_behind || newest > Timestamp::FromMillis(turn.time_ms + env.limits.drift_ms);
 }
 
 // A write that gets its timestamp after its timestamp limit is refused, however long its deadline is.
-Micros LastMomentToBegin(const Turn& turn, const WriteRequest& request, Micros deadline) {
+Instant LastMomentToBegin(const Turn& turn, const WriteRequest& request, Instant deadline) {
   const uint64_t limit_ms = request.timestamp_limit_ms();
-  const auto left_ms = static_cast<uint64_t>((deadline - turn.now.steady).value / 1000);
+  const auto left_ms = static_cast<uint64_t>(WholeMillis(deadline - turn.now.steady));
   if (limit_ms == 0 || limit_ms >= turn.time_ms + left_ms) return deadline;
   return turn.now.steady + Millis(static_cast<int64_t>(limit_ms - std::min(limit_ms, turn.time_ms)));
 }
@@ -76,16 +76,16 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
 }
 
 PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& request, std::string_view region,
-                 PreReadReason reason, Micros deadline)
+                 PreReadReason reason, Instant deadline)
     : ops_(env.ops),
       op_(op),
       request_(request),
       view_(turn.reads()),
-      mint_floor_(env.replica.watermarks().timestamp_floor()),
+      write_bound_(env.replica.watermarks().write_bound()),
       gather_(GatherFor(turn, request, region)) {
-  const Micros now = turn.now.steady;
+  const Instant now = turn.now.steady;
   if (reason == PreReadReason::kClockSkew) {
-    skip_at_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
+    skip_at_ = now + std::min(Seconds(1), (deadline - now) / 4);
     env.ops.SetAlarm(*skip_at_, op);
   }
   Fanout& fanout = gather_.fanout();
@@ -106,7 +106,7 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
 
 void PreRead::OnReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
   gather_.Answer(turn, op_, from, std::move(reply));
-  if (const std::optional<Micros> until = gather_.fanout().extended_until()) ops_.SetAlarm(*until, op_);
+  if (const std::optional<Instant> until = gather_.fanout().extended_until()) ops_.SetAlarm(*until, op_);
 }
 
 void PreRead::OnAlarm(const Turn& turn) {
@@ -126,9 +126,9 @@ bool PreRead::done() const {
   return fanout.verdict() == Verdict::kMet;
 }
 
-bool PreRead::ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Micros arrived,
-                              Micros deadline) const {
-  const Micros now = turn.now.steady;
+bool PreRead::ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Instant arrived,
+                              Instant deadline) const {
+  const Instant now = turn.now.steady;
   return request_.is_delete() && !request_.keyspace->strict && gather_.fanout().MayLackCurrentReplica() &&
          expected_hints.IsReconnecting(now) &&
          now + kLayoutRetryDelay <
@@ -160,7 +160,7 @@ absl::Status PreRead::CheckEnoughAnswers(const Turn& turn, int w) const {
       {0, w});
 }
 
-std::optional<uint64_t> PreRead::RestartAtCut() const {
+std::optional<Timestamp> PreRead::RestartAtCut() const {
   if (skipped() || !gather_.MustAskAgain()) return std::nullopt;
   return gather_.highest_cut();
 }
@@ -171,7 +171,7 @@ absl::StatusOr<PreReadResult> PreRead::Result() const {
   absl::StatusOr<CutRecord> merged = gather_.Merged(request_.keyspace->conflict);
   if (!merged.ok()) return merged.status();
   if (merged->record == nullptr) merged->record = EmptyRecord();
-  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_, gather_.without_values(),
+  return PreReadResult{*std::move(merged), gather_.recall(), write_bound_, gather_.without_values(),
                        gather_.fanout().HasMajorityOfPrimaries()};
 }
 

@@ -35,7 +35,7 @@ std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, cons
 struct PreReadResult {
   CutRecord merged;             // Its record is never nullptr once a pre-read has ended.
   Gather::Recall recall = {};   // For a retry: what the replicas remember of earlier attempts.
-  uint64_t mint_floor = 0;      // For a restore: Watermarks::timestamp_floor from before the read.
+  Timestamp write_bound;        // For a restore: Watermarks::write_bound from before the read.
   bool without_values = false;  // The write must remove all versions of `merged`, which may lack values.
   bool has_majority = false;    // A majority of the primary replicas has answered.
 };
@@ -48,7 +48,7 @@ class PreRead {
  public:
   // Sends the requests. Their replies and its alarms carry the id `op`. `request` must outlive it.
   PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& request, std::string_view region,
-          PreReadReason reason, Micros deadline);
+          PreReadReason reason, Instant deadline);
 
   void OnReply(const Turn& turn, NodeId from, peer::FetchReply&& reply);
   void OnPeerLost(const Turn& turn, NodeId node) { gather_.Lost(turn, op_, node); }
@@ -58,13 +58,13 @@ class PreRead {
   // Whether a delete that arrived at `arrived` should read again in a moment. Suppose that the replicas A and
   // B resume after a pause, in which C and a fallback have acknowledged a put. A may be linked with B before
   // it is linked with C, and a delete that relied on A and B would remove nothing. REQUIRES: done().
-  bool ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Micros arrived,
-                       Micros deadline) const;
+  bool ShouldAwaitLink(const Turn& turn, const ExpectedHints& expected_hints, Instant arrived,
+                       Instant deadline) const;
   // Returns UNAVAILABLE if the write cannot continue. `w` is the size of its quorum. REQUIRES: done().
   absl::Status CheckEnoughAnswers(const Turn& turn, int w) const;
   // Set if a tombstone may have been garbage-collected between two answers. The write must then start over,
   // once its node has learnt this stable cut (Gather::MustAskAgain). REQUIRES: CheckEnoughAnswers has passed.
-  std::optional<uint64_t> RestartAtCut() const;
+  std::optional<Timestamp> RestartAtCut() const;
   // Returns DATA_LOSS if an answer is corrupt. REQUIRES: CheckEnoughAnswers has passed.
   absl::StatusOr<PreReadResult> Result() const;
 
@@ -76,9 +76,9 @@ class PreRead {
   const OpId op_;
   const WriteRequest& request_;
   const std::shared_ptr<const View> view_;  // The layout that served reads at the start.
-  const uint64_t mint_floor_;
+  const Timestamp write_bound_;
   Gather gather_;
-  std::optional<Micros> skip_at_;  // The timeout of a best-effort read.
+  std::optional<Instant> skip_at_;  // The timeout of a best-effort read.
   bool timed_out_ = false;
   bool hedged_ = false;
 };

@@ -47,11 +47,11 @@ std::vector<RowTable::Entry*> AbsentEntries(RowTable& table, std::span<const Row
 }
 
 // Takes the value out of `put`.
-RecordBytes FirstRecordOf(PutPageCall::Put& put, uint64_t floor, ConflictRule rule) {
+RecordBytes FirstRecordOf(PutPageCall::Put& put, Timestamp bound, ConflictRule rule) {
   Record record;
   ApplyRestored(record,
                 {.write_id = put.write_id, .expires_ms = put.expires_ms, .value = std::move(put.value)},
-                floor, /*now_ms=*/0, rule);
+                bound, /*now_ms=*/0, rule);
   return std::make_shared<const std::string>(EncodeRecord(record));
 }
 
@@ -90,7 +90,7 @@ absl::StatusOr<PutPageOp::Setup> SetUpPage(const Turn& turn, const KeyspaceSpec&
 
 }  // namespace
 
-void PutPageOp::Begin(const Turn& turn, OpEnv& env, Origin origin, PutPageCall&& call, Micros deadline) {
+void PutPageOp::Begin(const Turn& turn, OpEnv& env, Origin origin, PutPageCall&& call, Instant deadline) {
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok()) return env.replies.Fail(turn, origin, keyspace.status());
   origin.keyspace = (*keyspace)->id;
@@ -118,14 +118,14 @@ absl::Status PutPageOp::CheckWritable(const Turn& turn) const {
       !replica.state().IsComplete(rows_.front().row_key, rows_.back().row_key + '\0'))
     return TakesNoPage("it is still fetching its rows");
   if (!replica.disk().room().ok()) return TakesNoPage("its disk refuses writes");
-  if (mint_floor_ >= kCounterMax) return TakesNoPage("it has no timestamp left");
+  if (write_bound_ >= kTimestampMax) return TakesNoPage("it has no timestamp left");
   if (turn.view()->Keyspace(origin().keyspace) == nullptr) return TakesNoPage("its keyspace was dropped");
   return absl::OkStatus();
 }
 
 void PutPageOp::ProbeOthers(const Turn& turn) {
   if (absl::Status status = CheckWritable(turn); !status.ok()) return Refuse(turn, std::move(status));
-  mint_floor_ = env().replica.watermarks().timestamp_floor();
+  write_bound_ = env().replica.watermarks().write_bound();
   for (int slot = 0; slot < replicas_.size(); ++slot) {
     if (replicas_[slot] == turn.self) {
       probes_.Yes(slot);
@@ -165,7 +165,7 @@ void PutPageOp::OnLocalProbe(const Turn& turn, bool empty) {
   if (empty) entries = AbsentEntries(env().replica.rows(), rows_);
   if (entries.empty()) return Refuse(turn, TakesNoPage("it may have rows among these keys"));
   for (size_t i = 0; i < rows_.size(); ++i) {
-    rows_[i].record = FirstRecordOf(call_.puts[i], mint_floor_, rule_);
+    rows_[i].record = FirstRecordOf(call_.puts[i], write_bound_, rule_);
     const size_t bytes = rows_[i].record->size();
     if (bytes > env().limits.record_bytes) return Refuse(turn, rules::RecordTooLarge(bytes));
   }

@@ -15,7 +15,7 @@ namespace gyre {
 // Invariants: a page is refused only before it is sent. Once sent, it leaves hints as a single put does.
 class PutPageOp final : public CallOp {
  public:
-  static void Begin(const Turn& turn, OpEnv& env, Origin origin, PutPageCall&& call, Micros deadline);
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, PutPageCall&& call, Instant deadline);
 
   // What Begin has derived from the call.
   struct Setup {
@@ -51,7 +51,7 @@ class PutPageOp final : public CallOp {
   std::vector<Row> rows_;  // One for each put. They get their records after the probes.
   Quorum probes_;          // A replica says yes if it has no row in the span.
   Quorum acks_;
-  uint64_t mint_floor_ = 0;  // From before the probes (replica/restored.h).
+  Timestamp write_bound_;  // From before the probes (replica/restored.h).
   bool sent_ = false;
   size_t local_rows_stored_ = 0;
 };

@@ -32,7 +32,7 @@ absl::Status JoinContexts(const GetCall& call, const KeyspaceSpec& keyspace, Ver
 
 // Whether `seen` includes all writes of `wanted`. Every replica has had the writes up to the stable `cut`,
 // even if garbage collection has removed them from the record.
-bool HasSeen(const VersionVector& seen, uint64_t cut, const VersionVector& wanted) {
+bool HasSeen(const VersionVector& seen, Timestamp cut, const VersionVector& wanted) {
   return std::ranges::all_of(wanted.entries(), [&](const VersionVector::Entry& entry) {
     return entry.counter <= cut || seen.Covers(Dot{entry.actor, entry.counter});
   });
@@ -46,7 +46,7 @@ absl::StatusOr<Record> DecodeMerged(const absl::StatusOr<CutRecord>& merged) {
 
 }  // namespace
 
-void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline) {
+void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Instant deadline) {
   const auto refuse = [&](const absl::Status& status) { env.replies.Fail(turn, origin, status); };
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return refuse(found.status());
@@ -71,7 +71,7 @@ void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, 
 
   // Most reads end before they are hedged, so the alarm for the deadline is set only then.
   const bool can_hedge = *r < readers.size();
-  const Micros alarm = can_hedge ? std::min(turn.now.steady + setup.latency.p95(), deadline) : deadline;
+  const Instant alarm = can_hedge ? std::min(turn.now.steady + setup.latency.p95(), deadline) : deadline;
   ReadOp& op =
       env.ops.Add<ReadOp>(env.ops.NewId(), alarm, env, origin, turn, std::move(call), std::move(setup));
   op.gather_.fanout().AllowExtension(turn.now.steady, deadline);
@@ -102,7 +102,7 @@ void ReadOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& repl
       return Fail(turn, TooManyAnswersHeld(env().answer_bytes));
   }
   gather_.Answer(turn, id(), from, std::move(reply));
-  if (const std::optional<Micros> until = gather_.fanout().extended_until()) SetAlarm(*until);
+  if (const std::optional<Instant> until = gather_.fanout().extended_until()) SetAlarm(*until);
   CheckQuorum(turn);
 }
 
@@ -158,7 +158,7 @@ bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged,
 
 // Returns false if none is needed.
 bool ReadOp::StartWriteBack(const Turn& turn, const CutRecord& merged) {
-  constexpr Micros kUsualSync = Millis(10);
+  constexpr Duration kUsualSync = Millis(10);
   const Fanout& fanout = gather_.fanout();
   if (fanout.quorum().need() < Majority(fanout.replicas().size())) return false;
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(keyspace_.id);

@@ -30,7 +30,7 @@ namespace gyre {
 // have seen. Read repair needs R answers.
 class ReadOp final : public CallOp {
  public:
-  static void Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline);
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Instant deadline);
 
   // What Begin has derived from the call.
   struct Setup {
@@ -40,7 +40,7 @@ class ReadOp final : public CallOp {
     int r;
     VersionVector client_has_seen;
     LatencyQuantile& latency;
-    Micros deadline;
+    Instant deadline;
   };
   ReadOp(OpId id, OpEnv& env, const Origin& origin, const Turn& turn, GetCall&& call, Setup&& setup);
 
@@ -75,15 +75,15 @@ class ReadOp final : public CallOp {
   const Token token_;
   GetCall call_;
   const VersionVector client_has_seen_;  // The union of the call's contexts.
-  const Micros started_;
-  const Micros deadline_;
+  const Instant started_;
+  const Instant deadline_;
   LatencyQuantile& latency_;
   Gather gather_;
   HeldBytes held_;  // The size of the answers, until the reply.
   std::unique_ptr<WriteBack> write_back_;
   // These two are set in kWritingBack.
   GetResult result_;
-  Micros hedge_at_;
+  Instant hedge_at_;
   Stage stage_ = Stage::kReading;
   bool send_queue_was_full_ = false;  // A replica has refused for that reason.
 };

@@ -10,7 +10,7 @@ namespace gyre {
 bool HasFutureContext(const Turn& turn, const NodeLimits& limits, const WriteRequest& request,
                       const Record& record) {
   const std::optional<CausalContext>& context = request.context;
-  if (!context || context->Max() <= CounterOfMillis(turn.time_ms + limits.drift_ms)) return false;
+  if (!context || context->Max() <= Timestamp::FromMillis(turn.time_ms + limits.drift_ms)) return false;
   return !record.seen.Covers(context->seen) || (context->own && !record.seen.Covers(context->own->dot));
 }
 
@@ -32,9 +32,9 @@ bool AddsToFullPartition(const OpEnv& env, const WriteRequest& request, const Re
 }
 
 absl::Status CheckCanAddVersion(const OpEnv& env, const WriteRequest& request, const Record& record,
-                                uint64_t floor) {
+                                Timestamp bound) {
   if (AddsToFullPartition(env, request, record)) return PartitionIsFull();
-  if (floor < kCounterMax) return absl::OkStatus();
+  if (bound < kTimestampMax) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the key holds a write with the highest possible timestamp, so no write can follow it; nothing was "
       "changed. Use another key");

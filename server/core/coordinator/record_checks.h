@@ -18,9 +18,9 @@ absl::Status FutureContextError(const WriteRequest& request, int w);
 // Whether the request would add a new key to a partition that accepts none.
 bool AddsToFullPartition(const OpEnv& env, const WriteRequest& request, const Record& record);
 
-// Fails if the partition is full, or if there is no timestamp above `floor`.
+// Fails if the partition is full, or if there is no timestamp above `bound`.
 absl::Status CheckCanAddVersion(const OpEnv& env, const WriteRequest& request, const Record& record,
-                                uint64_t floor);
+                                Timestamp bound);
 
 struct RecordSize {
   size_t siblings = 0;

@@ -19,7 +19,7 @@ constexpr uint64_t kVersionAheadMsMax = 60'000;  // the reach of all its replica
 
 std::string ContextOfVersion(uint64_t version, uint32_t keyspace, const std::string& key) {
   CausalContext context;
-  if (version != 0) context.seen.Add({kRegisterActor, version});
+  if (version != 0) context.seen.Add({kRegisterActor, Timestamp(version)});
   return EncodeContext(context, keyspace, key);
 }
 
@@ -33,7 +33,7 @@ absl::StatusOr<std::optional<uint64_t>> ConditionOf(const Write& call, const Key
         "if_version");
   const absl::StatusOr<CausalContext> context = DecodeContext(*call.context, keyspace.id, call.key);
   if (!context.ok()) return context.status();
-  return context->Max();
+  return context->Max().bits();  // ContextOfVersion has put the version there.
 }
 
 struct Setting {
@@ -46,7 +46,7 @@ struct Setting {
 // attempt whose limit is the floor can therefore get no ballot.
 uint64_t VersionOfFloor(uint64_t floor_ms, const Setting& in) {
   if (floor_ms == 0) return 0;
-  return FirstVersionOf(CounterOfMillis(std::min(floor_ms, in.now_ms + in.limits.drift_ms) + 1));
+  return FirstVersionOf(Timestamp::FromMillis(std::min(floor_ms, in.now_ms + in.limits.drift_ms) + 1));
 }
 
 absl::StatusOr<RegisterCommand> CommandOf(const GetCall& get, const Setting& in) {
@@ -76,7 +76,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
   if (absl::Status status = CheckMajority(in.keyspace, put.w); !status.ok()) return status;
   if (absl::Status status = rules::CheckSumBounds(put.bounds.lowest, put.bounds.highest); !status.ok())
     return status;
-  if (put.version_above > FirstVersionOf(CounterOfMillis(in.now_ms + kVersionAheadMsMax))) {
+  if (put.version_above > FirstVersionOf(Timestamp::FromMillis(in.now_ms + kVersionAheadMsMax))) {
     return absl::FailedPreconditionError(
         "version " + std::to_string(put.version_above) +
         " is more than a minute ahead of this cluster's clocks; correct them, or wait");
@@ -104,7 +104,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
 GetResult ResultOfGet(const Register& state, uint32_t keyspace, const std::string& key) {
   GetResult got = {.context = ContextOfVersion(state.version, keyspace, key)};
   if (state.version != 0)
-    got.values.push_back({state.value, {kRegisterActor, state.version}, state.expires_ms});
+    got.values.push_back({state.value, {kRegisterActor, Timestamp(state.version)}, state.expires_ms});
   return got;
 }
 
@@ -150,7 +150,7 @@ absl::Status StatusOf(const WriteOutcome& outcome, Operation operation) {
 
 template <typename KeyCall>
 void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const KeyspaceSpec& keyspace,
-                       KeyCall call, Micros deadline) {
+                       KeyCall call, Instant deadline) {
   absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, env.limits, env.proposer.NowMs(turn)});
   if (!command.ok()) return env.replies.Fail(turn, origin, command.status());
 
@@ -184,9 +184,9 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
   if (command->id.empty()) command->id = {turn.self.value, op.id()};
   op.Start(turn, *std::move(command));
 }
-template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, PutCall, Micros);
-template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, GetCall, Micros);
-template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, DeleteCall, Micros);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, PutCall, Instant);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, GetCall, Instant);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, DeleteCall, Instant);
 
 void RegisterOp::Start(const Turn& turn, RegisterCommand command) {
   if (command.kind != RegisterCommand::Kind::kGet &&

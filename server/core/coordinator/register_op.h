@@ -26,11 +26,11 @@ class RegisterOp final : public CallOp {
   // `call` is a GetCall, PutCall or DeleteCall.
   template <typename KeyCall>
   static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, const KeyspaceSpec& keyspace,
-                    KeyCall call, Micros deadline);
+                    KeyCall call, Instant deadline);
 
   struct Request {
     ForwardOp::KeyCall call;  // Without its value, which is in the command.
-    Micros deadline;
+    Instant deadline;
     std::string row_key;
     int majority = 0;
     bool returns_value_found = false;  // if its condition fails

@@ -19,7 +19,7 @@ bool IsAboutToConnect(const Turn& turn, NodeId node) { return turn.layouts.Joins
 
 }  // namespace
 
-void Replicator::Start(const Turn& turn, RecordBytes record, uint64_t cut, peer::OrderCheck check,
+void Replicator::Start(const Turn& turn, RecordBytes record, Timestamp cut, peer::OrderCheck check,
                        const peer::Attempt& attempt) {
   assert(record_ == nullptr);
   record_ = std::move(record);
@@ -104,7 +104,7 @@ bool Replicator::FallbackHasHintFor(NodeId replica) const {
 }
 
 void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply,
-                         Micros deadline) {
+                         Instant deadline) {
   const absl::StatusCode code = reply.code;
   if (UncountedFallback* const fallback = FindUncounted(from)) {
     if (fallback->stored) return;
@@ -164,7 +164,7 @@ void Replicator::StoreHints(const Turn& turn, bool coordinates_as_fallback) cons
 // Keeps a copy off a congested link to another region if the quorum can do without it. A copy that is never
 // sent becomes a hint.
 bool Replicator::AdmitToRemoteLink(const Turn& turn, int slot) {
-  constexpr Micros kLocalQuorumTimeout = Millis(200);
+  constexpr Duration kLocalQuorumTimeout = Millis(200);
   LinkPace& pace = turn.PaceOf(route_.replicas[slot]);
   const bool congested = pace.IsLate(turn.now.steady);
   if (!route_.replicas.Counts(slot) && (congested || !pace.Admits())) {
@@ -181,7 +181,7 @@ bool Replicator::AdmitToRemoteLink(const Turn& turn, int slot) {
   return true;
 }
 
-void Replicator::Defer(const Turn& turn, int slot, Micros delay) {
+void Replicator::Defer(const Turn& turn, int slot, Duration delay) {
   if (deferred_ == 0) env_.ops.SetAlarm(turn.now.steady + delay, op_);
   deferred_ |= SlotBit(slot);
   resend_ |= SlotBit(slot);

@@ -25,14 +25,15 @@ class Replicator {
   // Sends the record to all other nodes of the route. `cut` is the stable cut under which the record was
   // made. The nodes that count towards W are asked for `check`, and remember `attempt` unless its id is
   // empty.
-  void Start(const Turn& turn, RecordBytes record, uint64_t cut, peer::OrderCheck check,
+  void Start(const Turn& turn, RecordBytes record, Timestamp cut, peer::OrderCheck check,
              const peer::Attempt& attempt);
   // For a strict write, after Start: sends the record to the fallbacks in `holders`, as hints. Their replies
   // never count towards W.
   void SendToFallbacks(const Turn& turn, const ReplicaSet& holders);
   // A refilling replica cannot object. So its acknowledgement counts only once the other replicas have
   // answered, or after a quarter of the time to `deadline`, and a second at most.
-  void OnReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply, Micros deadline);
+  void OnReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply,
+               Instant deadline);
   // To be called at each alarm while the verdict is pending.
   void OnAlarm(const Turn& turn);
   // Continues with the route of a new layout. Replies of nodes that keep their role still count.
@@ -72,7 +73,7 @@ class Replicator {
   bool AwaitsCompleteReplica() const;
   void CountHeldAcks();
   bool AdmitToRemoteLink(const Turn& turn, int slot);
-  void Defer(const Turn& turn, int slot, Micros delay);
+  void Defer(const Turn& turn, int slot, Duration delay);
 
   OpEnv& env_;
   const OpId op_;
@@ -80,13 +81,13 @@ class Replicator {
   WriteRoute route_;
   RecordBytes record_;
   // A copy that is sent late keeps this cut. A newer one might cover a delete that the record has not seen.
-  uint64_t cut_ = 0;
+  Timestamp cut_;
   peer::Attempt attempt_;
   peer::OrderCheck check_ = peer::OrderCheck::kNone;
   bool was_rerouted_ = false;
   Quorum quorum_;
   Quorum::Slots held_ = 0;  // These refilling replicas have acknowledged, and count from `held_until_` on.
-  Micros held_until_;
+  Instant held_until_;
   NodeId exhausted_;
   Quorum::Slots deferred_ = 0;  // These get the record at the next alarm.
   Quorum::Slots resend_ = 0;    // These lack the record, and get it if the layout changes.

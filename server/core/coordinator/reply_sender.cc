@@ -39,7 +39,7 @@ void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& resu
                                        std::string(result.status.message()) + ")")};
   }
   result.layout_epoch = turn.view() ? turn.view()->layout.epoch : 0;
-  if (limits_.slow.value > 0 && origin.arrived.value > 0 &&
+  if (limits_.slow > Duration() && origin.arrived > Instant() &&
       turn.now.steady - origin.arrived >= limits_.slow) {
     LogSlowCall(turn, origin, result.status.code(), op);
     if (!origin.forwarded_by) result.slow = {turn.self, origin.op};

@@ -25,7 +25,7 @@ bool Restarts::PeerLost(NodeId node) {
   return leavers_.erase(node) > 0;
 }
 
-std::vector<NodeId> Restarts::Tick(Micros now, const std::function<bool(OpId)>& any_before) {
+std::vector<NodeId> Restarts::Tick(Instant now, const std::function<bool(OpId)>& any_before) {
   if (patience_ && now >= *patience_) awaited_.clear();
   std::vector<NodeId> released;
   for (auto& [node, leaver] : leavers_) {
@@ -37,7 +37,7 @@ std::vector<NodeId> Restarts::Tick(Micros now, const std::function<bool(OpId)>& 
 }
 
 // A node that is no member gets no regular message that would correct a late one.
-std::vector<NodeId> Restarts::TakeStayers(Micros now) {
+std::vector<NodeId> Restarts::TakeStayers(Instant now) {
   std::vector<NodeId> stayers;
   for (const auto& [node, leaver] : leavers_) {
     if (now >= leaver.gone_by) stayers.push_back(node);
@@ -46,8 +46,8 @@ std::vector<NodeId> Restarts::TakeStayers(Micros now) {
   return stayers;
 }
 
-std::optional<Micros> Restarts::next_deadline() const {
-  std::optional<Micros> next = released() ? std::nullopt : patience_;
+std::optional<Instant> Restarts::next_deadline() const {
+  std::optional<Instant> next = released() ? std::nullopt : patience_;
   for (const auto& [node, leaver] : leavers_) next = Earlier(next, leaver.gone_by);
   return next;
 }

@@ -18,9 +18,9 @@ namespace gyre {
 class Restarts {
  public:
   // A peer may hang, and then never releases this node.
-  static constexpr Micros kReleasePatience = Seconds(2);
+  static constexpr Duration kReleasePatience = Seconds(2);
   // Longer than all stages of a stop. A peer that is still linked by then does not stop after all.
-  static constexpr Micros kStopMax = Seconds(10);
+  static constexpr Duration kStopMax = Seconds(10);
 
   // This node is to stop. The peers that are up must be told.
   void Stop(const Turn& turn);
@@ -35,10 +35,10 @@ class Restarts {
   // The link has broken. True: that peer had said that it stops.
   bool PeerLost(NodeId node);
   // Returns the peers that are released now, and must be told. `any_before` is Coordinator::AnyBefore.
-  std::vector<NodeId> Tick(Micros now, const std::function<bool(OpId)>& any_before);
+  std::vector<NodeId> Tick(Instant now, const std::function<bool(OpId)>& any_before);
   // Returns the peers that have said that they stop, and serve all the same. They count as up again.
-  std::vector<NodeId> TakeStayers(Micros now);
-  std::optional<Micros> next_deadline() const;
+  std::vector<NodeId> TakeStayers(Instant now);
+  std::optional<Instant> next_deadline() const;
   // Adds what `to` must know.
   void Stamp(NodeId to, peer::Notices& state) const;
 
@@ -54,11 +54,11 @@ class Restarts {
   struct Leaver {
     OpId said_by = 0;       // its message; an earlier one that comes late is no news
     OpId begun_before = 0;  // these calls of this node may need it
-    Micros gone_by;         // at the latest, if the message was of its present life
+    Instant gone_by;        // at the latest, if the message was of its present life
     bool released = false;
   };
 
-  std::optional<Micros> patience_;
+  std::optional<Instant> patience_;
   absl::flat_hash_set<NodeId> awaited_;
   std::map<NodeId, Leaver> leavers_;
 };

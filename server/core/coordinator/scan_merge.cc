@@ -35,14 +35,14 @@ Verdict ScanMerge::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPag
   return stale ? fanout_.YesButStale(turn, slot, Ask(turn, op)) : fanout_.Yes(turn, slot);
 }
 
-std::pair<uint64_t, uint64_t> ScanMerge::cuts() const {
+std::pair<Timestamp, Timestamp> ScanMerge::cuts() const {
   const auto [lowest, highest] = std::ranges::minmax_element(pages_, {}, &peer::FetchPageReply::cut);
   return {lowest->cut, highest->cut};
 }
 
 // As for a get: a row is decided if each replica of a majority has it, and has promised no higher ballot.
 std::set<std::string> ScanMerge::Unsettled() const {
-  std::map<std::pair<std::string_view, uint64_t>, size_t> votes;  // by row key and ballot
+  std::map<std::pair<std::string_view, Timestamp>, size_t> votes;  // by row key and ballot
   for (const peer::FetchPageReply& page : pages_) {
     for (uint32_t place = 0; place < page.rows.size(); ++place) {
       const Row& row = page.rows[place];

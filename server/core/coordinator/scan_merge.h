@@ -29,7 +29,7 @@ class ScanMerge {
   const peer::FetchPage& page() const { return page_; }
 
   // The lowest and the highest cut of the pages. REQUIRES: one has come.
-  std::pair<uint64_t, uint64_t> cuts() const;
+  std::pair<Timestamp, Timestamp> cuts() const;
 
   struct Merged {
     std::vector<Row> rows;   // ordered by row key, in the direction of the page

@@ -14,10 +14,10 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kScanHedgeDelay = Millis(100);  // A healthy replica reads a page much faster.
+constexpr Duration kScanHedgeDelay = Millis(100);  // A healthy replica reads a page much faster.
 
 // A page that already has a range is sent when it is due, well before the call's deadline.
-Micros DeadlineOfBatch(const ScanOp::Progress& scan) {
+Instant DeadlineOfBatch(const ScanOp::Progress& scan) {
   return scan.page.begun() ? scan.page.due_at() : scan.deadline;
 }
 
@@ -37,7 +37,7 @@ bool HasUnsettledRows(ScanPage& page) {
 
 }  // namespace
 
-void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Micros deadline,
+void ScanOp::Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Instant deadline,
                    uint32_t skip_bytes) {
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return env.replies.Fail(turn, origin, found.status());
@@ -78,7 +78,7 @@ void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Prog
   if (ranges.empty()) return SettleOp::Begin(turn, env, origin, std::move(scan));
 
   const OpId id = ranges.front().id;
-  const Micros deadline = DeadlineOfBatch(scan);
+  const Instant deadline = DeadlineOfBatch(scan);
   ScanOp& op = env.ops.Add<ScanOp>(id, deadline, env, origin, std::move(scan), std::move(ranges));
   op.SetAlarm(turn.now.steady + kScanHedgeDelay);
   for (Range& range : op.ranges_) {
@@ -111,7 +111,7 @@ void ScanOp::OnFetchPageReply(const Turn& turn, NodeId from, OpId asked, peer::F
   const size_t limit = env().limits.answer_bytes / (scan_.page.begun() ? 4 : 1);
   if (!scan_.held.Take(bytes, limit)) return SendPageOrFail(turn, TooManyAnswersHeld(env().answer_bytes));
   range->merge.Answer(turn, asked, from, std::move(reply));
-  if (const std::optional<Micros> until = range->merge.fanout().extended_until()) SetAlarm(*until);
+  if (const std::optional<Instant> until = range->merge.fanout().extended_until()) SetAlarm(*until);
   AddFinishedRanges(turn);
 }
 

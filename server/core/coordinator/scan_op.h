@@ -21,7 +21,7 @@ namespace gyre {
 class ScanOp final : public CallOp {
  public:
   // Unless `skip_bytes` is 0, replicas are asked for so many bytes of rows, however few rows the call wants.
-  static void Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Micros deadline,
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, ScanCall&& call, Instant deadline,
                     uint32_t skip_bytes = 0);
 
   // What one batch hands to the next.
@@ -29,7 +29,7 @@ class ScanOp final : public CallOp {
     std::shared_ptr<const View> view;  // Keeps `keyspace` alive.
     const KeyspaceSpec* keyspace = nullptr;
     ScanCall call;  // Its cursor advances with the page.
-    Micros deadline;
+    Instant deadline;
     ScanPage page;
     HeldBytes held;  // The size of the replicas' pages.
   };
@@ -57,7 +57,7 @@ class ScanOp final : public CallOp {
 
   Progress scan_;
   std::vector<Range> ranges_;      // Those that are not in the page yet, in ring order.
-  const uint64_t known_cut_;       // Cuts::highest when the batch began.
+  const Timestamp known_cut_;      // Cuts::highest when the batch began.
   bool awaiting_restart_ = false;  // A replica has a newer layout. The scan starts over at the next alarm.
 };
 

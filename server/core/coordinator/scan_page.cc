@@ -42,9 +42,9 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
 }  // namespace
 
 // The SDK turns to another node after a third of its timeout.
-ScanPage::ScanPage(const ScanCall& call, Micros now, Micros deadline)
+ScanPage::ScanPage(const ScanCall& call, Instant now, Instant deadline)
     : rows_wanted_(call.limit == 0 ? ScanCall::kRowsMax : call.limit),
-      due_at_(now + std::min(Micros{(deadline - now).value / 4}, Millis(500))) {}
+      due_at_(now + std::min((deadline - now) / 4, Millis(500))) {}
 
 absl::Status ScanPage::Add(const ScanCall& call, const KeyspaceSpec& keyspace,
                            const ScanMerge::Merged& merged, const std::string& next_range, uint64_t now_ms) {

@@ -16,7 +16,7 @@ class ScanPage {
   static constexpr size_t kRangesAtOnceMax = 32;
 
   // Once it is due, it is sent with the ranges that it has.
-  ScanPage(const ScanCall& call, Micros now, Micros deadline);
+  ScanPage(const ScanCall& call, Instant now, Instant deadline);
 
   // Appends what a client sees of the next range. `next_range`: as of its ScanPlan. After an error, the page
   // is as before.
@@ -25,7 +25,7 @@ class ScanPage {
   // It has made progress. So it can be sent, whatever becomes of the next range.
   bool begun() const { return ranges_ > 0; }
   bool full() const { return full_; }
-  Micros due_at() const { return due_at_; }
+  Instant due_at() const { return due_at_; }
 
   // How many ranges to read next, by how dense the earlier ones were; and the limits of each.
   size_t NextRanges() const;
@@ -36,7 +36,7 @@ class ScanPage {
  private:
   ScanResult result_;
   size_t rows_wanted_;
-  Micros due_at_;
+  Instant due_at_;
   size_t ranges_ = 0;
   // What was read, with tombstones and with keys that lack the prefix.
   size_t rows_ = 0;

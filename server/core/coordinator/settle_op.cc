@@ -7,7 +7,7 @@
 namespace gyre {
 
 void SettleOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, ScanOp::Progress&& scan) {
-  const Micros deadline = scan.deadline;
+  const Instant deadline = scan.deadline;
   env.ops.Add<SettleOp>(env.ops.NewId(), deadline, env, origin, std::move(scan)).Advance(turn);
 }
 

@@ -9,36 +9,38 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kForwardPatienceMin = Millis(10);
-constexpr Micros kForwardPatienceMax = Millis(50);
-constexpr Micros kPingAgainAfter = Seconds(1);
+constexpr Duration kForwardPatienceMin = Millis(10);
+constexpr Duration kForwardPatienceMax = Millis(50);
+constexpr Duration kPingAgainAfter = Seconds(1);
 
-OpId PingSentAt(Micros time) { return OfKind(OpKind::kCall, static_cast<OpId>(time.value)); }
+OpId PingSentAt(Instant time) {
+  return OfKind(OpKind::kCall, static_cast<OpId>(time.time_since_epoch().count()));
+}
 
 }  // namespace
 
-Micros SilentPeers::Patience(Micros timeout) {
-  return std::clamp(Micros{timeout.value / 16}, kForwardPatienceMin, kForwardPatienceMax);
+Duration SilentPeers::Patience(Duration timeout) {
+  return std::clamp(timeout / 16, kForwardPatienceMin, kForwardPatienceMax);
 }
 
-Micros SilentPeers::RoundTrip(const Turn& turn, NodeId node, const Peer& peer) {
-  constexpr Micros kAssumedBetweenRegions = Millis(150);
+Duration SilentPeers::RoundTrip(const Turn& turn, NodeId node, const Peer& peer) {
+  constexpr Duration kAssumedBetweenRegions = Millis(150);
   if (turn.now.steady < peer.round_trip_valid_until) return peer.round_trip;
-  return turn.IsFar(node) ? kAssumedBetweenRegions : Micros{};
+  return turn.IsFar(node) ? kAssumedBetweenRegions : Duration();
 }
 
-void SilentPeers::NoteLateReply(const Turn& turn, NodeId node, Micros patience, size_t bytes) {
+void SilentPeers::NoteLateReply(const Turn& turn, NodeId node, Duration patience, size_t bytes) {
   constexpr uint64_t kSlowBytesPerSecond = 1'000'000;
   Peer& peer = peers_[node];
-  const Micros now = turn.now.steady;
+  const Instant now = turn.now.steady;
   if (peer.unanswered_since) {
     // A node that is starved of processor time also has long round trips, but must not get more patience.
-    Micros round_trip = RoundTrip(turn, node, peer);
+    Duration round_trip = RoundTrip(turn, node, peer);
     if (!turn.IsFar(node))
       round_trip = std::min(round_trip, turn.conditions.UsualRoundTripMax(turn.self).value_or(round_trip));
-    const Micros allowance = round_trip + round_trip + TimeAtRate(bytes, kSlowBytesPerSecond);
+    const Duration allowance = round_trip + round_trip + TimeAtRate(bytes, kSlowBytesPerSecond);
     // The allowance is rounded to whole checks, so that a tiny one does not cost a further check.
-    peer.silent |= now - *peer.unanswered_since >= std::max(patience, allowance + Micros{patience.value / 2});
+    peer.silent |= now - *peer.unanswered_since >= std::max(patience, allowance + patience / 2);
   } else if (now - peer.heard_at >= patience) {
     Ping(turn, node, peer);
   }
@@ -65,8 +67,8 @@ void SilentPeers::NotePingAnswered(const Turn& turn, NodeId node, OpId op) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || op != PingSentAt(found->second.pinged_at)) return;
   Peer& peer = found->second;
-  const Micros took = turn.now.steady - peer.pinged_at;
-  const std::optional<Micros> before = std::exchange(peer.unconfirmed, std::nullopt);
+  const Duration took = turn.now.steady - peer.pinged_at;
+  const std::optional<Duration> before = std::exchange(peer.unconfirmed, std::nullopt);
   if (before ? took + took < *before : took > RoundTrip(turn, node, peer) + kForwardPatienceMin) {
     peer.unconfirmed = took;
     return Ping(turn, node, peer);
@@ -76,8 +78,8 @@ void SilentPeers::NotePingAnswered(const Turn& turn, NodeId node, OpId op) {
 }
 
 // A link between regions may be late for a long time, and still work.
-void SilentPeers::NoteHeartbeat(const Turn& turn, NodeId node, Micros interval) {
-  constexpr Micros kGrace = Millis(750);
+void SilentPeers::NoteHeartbeat(const Turn& turn, NodeId node, Duration interval) {
+  constexpr Duration kGrace = Millis(750);
   if (!turn.IsFar(node)) overdue_at_[node] = turn.now.steady + interval + kGrace;
 }
 

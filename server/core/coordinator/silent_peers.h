@@ -22,15 +22,15 @@ namespace gyre {
 class SilentPeers {
  public:
   // How long a call with `timeout` waits before the ping, and again for the ping's answer.
-  static Micros Patience(Micros timeout);
+  static Duration Patience(Duration timeout);
   // To be called each time that a forwarded call has waited for `patience`. The ping also gets the time of
   // two round trips, and that for the transfer of the call's `bytes`.
-  void NoteLateReply(const Turn& turn, NodeId node, Micros patience, size_t bytes);
+  void NoteLateReply(const Turn& turn, NodeId node, Duration patience, size_t bytes);
 
   void NoteReply(const Turn& turn, NodeId node);
   void NotePingAnswered(const Turn& turn, NodeId node, OpId op);
   // The next heartbeat of `node` is due within `interval`.
-  void NoteHeartbeat(const Turn& turn, NodeId node, Micros interval);
+  void NoteHeartbeat(const Turn& turn, NodeId node, Duration interval);
   void Forget(NodeId node) {
     peers_.erase(node);
     overdue_at_.erase(node);
@@ -45,19 +45,19 @@ class SilentPeers {
 
  private:
   struct Peer {
-    Micros heard_at;
-    std::optional<Micros> unanswered_since;  // The first ping after `heard_at`.
+    Instant heard_at;
+    std::optional<Instant> unanswered_since;  // The first ping after `heard_at`.
     bool silent = false;
-    Micros pinged_at;
-    Micros round_trip;
-    Micros round_trip_valid_until;      // It may have been measured during an overload.
-    std::optional<Micros> unconfirmed;  // A round trip that is being measured again.
+    Instant pinged_at;
+    Duration round_trip = {};
+    Instant round_trip_valid_until;       // It may have been measured during an overload.
+    std::optional<Duration> unconfirmed;  // A round trip that is being measured again.
   };
-  static Micros RoundTrip(const Turn& turn, NodeId node, const Peer& peer);
+  static Duration RoundTrip(const Turn& turn, NodeId node, const Peer& peer);
   static void Ping(const Turn& turn, NodeId node, Peer& peer);
 
-  absl::flat_hash_map<NodeId, Peer> peers_;         // Linked nodes that have been late at least once.
-  absl::flat_hash_map<NodeId, Micros> overdue_at_;  // Of their next heartbeats.
+  absl::flat_hash_map<NodeId, Peer> peers_;          // Linked nodes that have been late at least once.
+  absl::flat_hash_map<NodeId, Instant> overdue_at_;  // Of their next heartbeats.
 };
 
 }  // namespace gyre

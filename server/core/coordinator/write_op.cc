@@ -29,7 +29,7 @@ namespace {
 }  // namespace
 
 template <typename WriteCall>
-void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Micros deadline) {
+void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Instant deadline) {
   const auto refuse = [&](const absl::Status& status) { env.replies.Fail(turn, origin, status); };
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return refuse(found.status());
@@ -58,11 +58,11 @@ void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& cal
                                      hint_for, deadline);
   op.Run(turn);
 }
-template void WriteOp::Begin(const Turn&, OpEnv&, Origin, PutCall&&, Micros);
-template void WriteOp::Begin(const Turn&, OpEnv&, Origin, DeleteCall&&, Micros);
+template void WriteOp::Begin(const Turn&, OpEnv&, Origin, PutCall&&, Instant);
+template void WriteOp::Begin(const Turn&, OpEnv&, Origin, DeleteCall&&, Instant);
 
 WriteOp::WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& request, const WriteRoute& route,
-                 NodeId hint_for, Micros deadline)
+                 NodeId hint_for, Instant deadline)
     : CallOp(id, env, origin),
       deadline_(deadline),
       request_(std::move(request)),
@@ -107,7 +107,7 @@ void WriteOp::Run(const Turn& turn) {
   AddVersion(turn, base);
 }
 
-void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t above) {
+void WriteOp::AddVersion(const Turn& turn, WriteBase& base, Timestamp above) {
   // If the pre-read or the client knows a write of this node that the row has lost, the node continues under
   // a new incarnation. Otherwise the new dot would supersede that write unseen.
   Replica& replica = env().replica;
@@ -117,13 +117,13 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t above) {
   // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
   // earlier attempt or an objecting replica may have.
   const CausalContext* const context = request_.context_or_null();
-  const uint64_t floor = std::max(
-      {base.record.seen.Max(), context ? context->Max() : 0, replica.watermarks().timestamp_floor(), above});
-  if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, floor); !status.ok())
+  const Timestamp bound = std::max({base.record.seen.Max(), context ? context->Max() : Timestamp(),
+                                    replica.watermarks().write_bound(), above});
+  if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, bound); !status.ok())
     return Refuse(turn, status);
   if (!replica.cuts().known) return AwaitClock();  // A new member has yet to learn the stable cut.
-  std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, floor, env().limits.drift_ms);
-  replica.PersistClock(turn, dot ? 0 : floor);
+  std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, bound, env().limits.drift_ms);
+  replica.PersistClock(turn, dot ? Timestamp() : bound);
   if (!dot) return AwaitClock();  // Timestamps are reserved on disk first, so that no crash can repeat one.
   if (!request_.AllowsTimestamp(dot->counter)) return RefuseLateAttempt(turn, *dot);
   if (request_.is_plain() && request_.keyspace->conflict == ConflictRule::kSiblings)
@@ -163,7 +163,7 @@ void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
   uint64_t expires_ms = request_.expires_ms;
   if (put.keep_expiry) expires_ms = LatestExpiry(record, env().clock.Ms(turn.now)).value_or(expires_ms);
   // Every version needs an id, by which the context of its writer's next put can name it.
-  const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter} : put.write_id;
+  const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter.bits()} : put.write_id;
   // The mark makes both versions of a put go together. Plain versions need none, because the floor removes
   // them.
   const bool retried = request_.kind == WriteKind::kPutWithContext && (put.retry || second_round_);
@@ -303,7 +303,7 @@ void WriteOp::CheckPreRead(const Turn& turn) {
     return RestartLater(turn);
   if (absl::Status status = pre_read_->CheckEnoughAnswers(turn, w()); !status.ok())
     return Refuse(turn, status);
-  if (const std::optional<uint64_t> cut = pre_read_->RestartAtCut()) {
+  if (const std::optional<Timestamp> cut = pre_read_->RestartAtCut()) {
     env().replica.watermarks().OnReadUnder(*cut);
     return Restart(turn);
   }
@@ -363,11 +363,11 @@ void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
       DecideRetry(request_, found_.recall, env().clock.Ms(turn.now), base.record);
   if (!action.ok()) return Refuse(turn, action.status());
   if (*action == RetryAction::kKeepRecord) return ReplicateEarlierAttempt(turn, base);
-  const std::optional<uint64_t> floor =
+  const std::optional<Timestamp> bound =
       FloorOfRetry(request_, base.record, turn.time_ms, env().limits.drift_ms);
   // Any other put leaves its write id in the record, which also stops the earlier attempt.
-  if (!floor && request_.is_plain()) return Refuse(turn, FloorTooHigh(w()));
-  AddVersion(turn, base, floor.value_or(0));
+  if (!bound && request_.is_plain()) return Refuse(turn, FloorTooHigh(w()));
+  AddVersion(turn, base, bound.value_or(Timestamp()));
 }
 
 // Adds a value from a backup, with a timestamp below that of any live write (replica/restored.h). If the key
@@ -376,8 +376,8 @@ void WriteOp::Restore(const Turn& turn, WriteBase& base) {
   if (!env().replica.cuts().known) return AwaitClock();
   if (StartsPreRead(turn, base)) return;
   Record& record = base.record;
-  const uint64_t floor = std::max(found_.mint_floor, record.seen.Max());
-  if (absl::Status status = CheckCanAddVersion(env(), request_, record, floor); !status.ok())
+  const Timestamp bound = std::max(found_.write_bound, record.seen.Max());
+  if (absl::Status status = CheckCanAddVersion(env(), request_, record, bound); !status.ok())
     return Refuse(turn, status);
   env().replica.NoticeOwnDots(base.row->latest, found_.merged.record);
 
@@ -390,7 +390,7 @@ void WriteOp::Restore(const Turn& turn, WriteBase& base) {
                    .retried = put.retry,
                    .expires_ms = request_.expires_ms,
                    .value = std::move(put.value)},
-                  found_.mint_floor, env().clock.Ms(turn.now), request_.keyspace->conflict);
+                  found_.write_bound, env().clock.Ms(turn.now), request_.keyspace->conflict);
   }
   const Version* const restored = FindWrite(record, put.write_id);
   if (restored != nullptr) result_.expires_ms = request_.expires_ms;
@@ -475,8 +475,7 @@ void WriteOp::Refuse(const Turn& turn, const absl::Status& status) {
 void WriteOp::RefuseLateAttempt(const Turn& turn, const Dot& dot) {
   assert(!was_sent());
   if (second_round_) return Refuse(turn, AttemptTooLate(w()));
-  Reply(turn,
-        {.status = AttemptTooLate(w()), .refusal = KeyRefusal{.stamp_ms = MillisOfCounter(dot.counter)}});
+  Reply(turn, {.status = AttemptTooLate(w()), .refusal = KeyRefusal{.stamp_ms = dot.counter.millis()}});
   End();
 }
 

@@ -45,11 +45,11 @@ class WriteOp final : public CallOp {
  public:
   // `call` is a PutCall or a DeleteCall.
   template <typename WriteCall>
-  static void Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Micros deadline);
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Instant deadline);
 
   // `hint_for` is the replica for which this node is a fallback, or zero.
   WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& request, const WriteRoute& route,
-          NodeId hint_for, Micros deadline);
+          NodeId hint_for, Instant deadline);
 
   // Steps 2 to 4. If the write has to wait for its row, a pre-read or a timestamp, Run returns, and is later
   // called again from the top, because other writes may have changed the row.
@@ -82,12 +82,12 @@ class WriteOp final : public CallOp {
 
   // What the first round passes on to the second.
   struct SecondRound {
-    uint64_t above = 0;  // Objections::above
+    Timestamp above;  // Objections::above
     bool was_absent = false;
   };
 
   // The common case, in order. The new dot gets a counter above `above`.
-  void AddVersion(const Turn& turn, WriteBase& base, uint64_t above = 0);
+  void AddVersion(const Turn& turn, WriteBase& base, Timestamp above = {});
   peer::OrderCheck CheckNeeded() const;
   void Apply(const Turn& turn, const Dot& dot, Record& record);
   void ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
@@ -127,8 +127,8 @@ class WriteOp final : public CallOp {
   int w() const { return replicator_.route().need.need; }
 
   Stage stage_ = Stage::kPreparing;
-  const Micros deadline_;
-  Micros restart_at_;  // Set in kAwaitingRestart.
+  const Instant deadline_;
+  Instant restart_at_;  // Set in kAwaitingRestart.
   WriteRequest request_;
   LocalCopy local_;
   size_t replaced_bytes_ = 0;  // Set once the write has come to the ReplaceGate.

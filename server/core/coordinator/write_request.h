@@ -62,9 +62,9 @@ struct WriteRequest {
     return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
   }
   // Whether a dot's counter is within the call's timestamp_limit_ms.
-  bool AllowsTimestamp(uint64_t counter) const {
+  bool AllowsTimestamp(Timestamp counter) const {
     const uint64_t limit_ms = timestamp_limit_ms();
-    return limit_ms == 0 || MillisOfCounter(counter) <= limit_ms;
+    return limit_ms == 0 || counter.millis() <= limit_ms;
   }
   const CausalContext* context_or_null() const { return context ? &*context : nullptr; }
 

@@ -37,12 +37,12 @@ absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gathe
       "changed nothing. Read the key, and if need be write it again under a new write id");
 }
 
-std::optional<uint64_t> FloorOfRetry(const WriteRequest& request, const Record& record, uint64_t now_ms,
-                                     uint64_t drift_ms) {
+std::optional<Timestamp> FloorOfRetry(const WriteRequest& request, const Record& record, uint64_t now_ms,
+                                      uint64_t drift_ms) {
   const uint64_t floor_ms = request.timestamp_floor_ms();
-  if (floor_ms == 0) return 0;
-  if (floor_ms >= std::max(now_ms, MillisOfCounter(record.seen.Max())) + drift_ms) return std::nullopt;
-  return CounterOfMillis(floor_ms + 1) - 1;
+  if (floor_ms == 0) return Timestamp();
+  if (floor_ms >= std::max(now_ms, record.seen.Max().millis()) + drift_ms) return std::nullopt;
+  return Timestamp::FromMillis(floor_ms + 1).Previous();
 }
 
 }  // namespace gyre

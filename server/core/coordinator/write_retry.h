@@ -37,7 +37,7 @@ absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gathe
 // The highest counter that an earlier attempt can have, by the call's timestamp_floor_ms, or 0. Returns
 // nullopt if that is `drift_ms` ahead of both the time and the record, and so would move the key into the
 // future.
-std::optional<uint64_t> FloorOfRetry(const WriteRequest& request, const Record& record, uint64_t now_ms,
-                                     uint64_t drift_ms);
+std::optional<Timestamp> FloorOfRetry(const WriteRequest& request, const Record& record, uint64_t now_ms,
+                                      uint64_t drift_ms);
 
 }  // namespace gyre

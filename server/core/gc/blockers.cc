@@ -72,16 +72,15 @@ void AddRefusingDisks(const Turn& turn, std::span<const NodeId> members, std::ve
 std::optional<GcBlocker> WhyNotReady(const Turn& turn, NodeId node, const Report& report, uint64_t drift_ms) {
   if (report.wall_ms + drift_ms + kSlowClockMs < turn.time_ms)
     return GcBlocker{node, "its clock is behind", GcBlocker::Kind::kClockBehind};
-  if (MillisOfCounter(report.cuts.confirmed) >
-      std::max(turn.time_ms, report.wall_ms) + drift_ms + kSlowClockMs)
+  if (report.cuts.confirmed.millis() > std::max(turn.time_ms, report.wall_ms) + drift_ms + kSlowClockMs)
     return GcBlocker{
         node,
         "it has confirmed a time in the future, because all clocks were ahead; see docs/operating/clocks.md",
         GcBlocker::Kind::kCutInFuture};
-  if (report.cuts.ready == 0 && report.cuts.confirmed != 0)
+  if (report.cuts.ready.is_zero() && !report.cuts.confirmed.is_zero())
     return GcBlocker{node, "it has started after a long stop, and checks its clock"};
   const uint64_t expected_ms = std::min(report.wall_ms, turn.time_ms);
-  if (MillisOfCounter(report.cuts.ready) + drift_ms + kSlowReadyMs < expected_ms)
+  if (report.cuts.ready.millis() + drift_ms + kSlowReadyMs < expected_ms)
     return GcBlocker{node, kHoldsWrites};
   return std::nullopt;
 }
@@ -114,7 +113,7 @@ std::vector<GcBlocker> FindBlockers(const Turn& turn, const MemberReports& repor
   }
   if (!blockers.empty()) return blockers;
   for (const auto& [before, stage, why] : kLaterStages) {
-    const uint64_t lowest = reports.Lowest(turn, own.cuts, stage);
+    const Timestamp lowest = reports.Lowest(turn, own.cuts, stage);
     if (lowest >= reports.Lowest(turn, own.cuts, before)) continue;
     for (const NodeId node : members) {
       if (report_of(node)->cuts.*stage == lowest) blockers.push_back({node, why});

@@ -8,23 +8,23 @@
 namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
-  const std::optional<Micros> due_at = next_deadline();
+  const std::optional<Instant> due_at = next_deadline();
   if (!due_at || turn.view() == nullptr || turn.now.steady < *due_at) return;
   if (replica_.disk_is_behind() || !replica_.disk().health().ok()) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
   }
-  if (target_ == 0) {
+  if (target_.is_zero()) {
     if (std::exchange(missed_, false)) {
       done_to_ = done_before_;
-      swept_once_to_ = swept_to_ = 0;
+      swept_once_to_ = swept_to_ = Timestamp();
       next_at_ = turn.now.steady + kMissedAgainAfter;
       return;
     }
     target_ = limit();
     const bool sweeps = needs_sweep() && turn.now.steady >= next_sweep_at_;
     sweep_began_ = sweeps ? std::optional(turn.now.steady) : std::nullopt;
-    done_before_ = std::max(sweeps ? 0 : done_before_, left_to_other());
+    done_before_ = std::max(sweeps ? Timestamp() : done_before_, left_to_other());
     partly_ = !is_early_ && replica_.row_cuts().lacks_gc_watermark();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
@@ -33,10 +33,10 @@ void Collector::Tick(const Turn& turn) {
   if (keyspaces_.empty()) {
     if (sweep_began_) {
       swept_to_ = std::exchange(swept_once_to_, target_);
-      const Micros rest = {9 * (turn.now.steady - *sweep_began_).value};
+      const Duration rest = 9 * (turn.now.steady - *sweep_began_);
       next_sweep_at_ = turn.now.steady + std::max(rest, kSweepsApartMin);
     }
-    done_before_ = std::exchange(done_to_, std::exchange(target_, 0));
+    done_before_ = std::exchange(done_to_, std::exchange(target_, Timestamp()));
     if (!partly_) return;
     StartOver();
     missed_ = false;
@@ -47,7 +47,7 @@ void Collector::Tick(const Turn& turn) {
   replica_.ReadPage(turn, {.asked_by = turn.self,
                            .op = page_op_,
                            .use = PageRequest::Use::kCollect,
-                           .page = {after_, CollectKeyFloor(keyspaces_.back(), target_ + 1), kPageRows,
+                           .page = {after_, CollectKeyFloor(keyspaces_.back(), target_.Next()), kPageRows,
                                     peer::FetchPage::kBytesMax}});
 }
 
@@ -70,7 +70,7 @@ void Collector::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page
     rows_[collected] = {std::string(row_key), row.row_key};
     replica_.Erase(turn, {RowCause::kCollected, collected, std::string(row_key), replica_.state().version()});
   }
-  if (target_ == 0) return;  // it starts over
+  if (target_.is_zero()) return;  // it starts over
   // Erasing takes space until a compaction has run, so it must not outrun those on a full disk.
   next_at_ = turn.now.steady + (replica_.disk().room_for_deletes().ok() ? kPagesApart : kRetryAfter);
   if (!page.complete) {
@@ -81,7 +81,7 @@ void Collector::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page
   NextKeyspace(turn);
 }
 
-std::optional<Micros> Collector::next_deadline() const {
+std::optional<Instant> Collector::next_deadline() const {
   if (is_idle() || reads()) return std::nullopt;
   return only_sweeps() ? std::max(next_at_, next_sweep_at_) : next_at_;
 }

@@ -35,20 +35,20 @@ class Collector final : public BackgroundJob {
         ids_(router.Register(*this, OpKind::kMovement)) {}
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override;
   void OnErased(const Turn& turn, const RowErased& answer) override;
   // A commit failed: rows that were collected may still be there.
-  void StartOver() { target_ = done_to_ = done_before_ = swept_once_to_ = swept_to_ = 0; }
+  void StartOver() { target_ = done_to_ = done_before_ = swept_once_to_ = swept_to_ = Timestamp(); }
 
  private:
   static constexpr uint32_t kPageRows = 1000;
-  static constexpr Micros kPagesApart = Millis(2);
-  static constexpr Micros kDiskPause = Millis(50);
-  static constexpr Micros kRetryAfter = Millis(500);
-  static constexpr Micros kMissedAgainAfter = Seconds(10);
-  static constexpr Micros kPartlyAgainAfter = Seconds(2);
-  static constexpr Micros kSweepsApartMin = Seconds(2);
+  static constexpr Duration kPagesApart = Millis(2);
+  static constexpr Duration kDiskPause = Millis(50);
+  static constexpr Duration kRetryAfter = Millis(500);
+  static constexpr Duration kMissedAgainAfter = Seconds(10);
+  static constexpr Duration kPartlyAgainAfter = Seconds(2);
+  static constexpr Duration kSweepsApartMin = Seconds(2);
 
   // A row whose turn has come.
   struct Due {
@@ -56,11 +56,11 @@ class Collector final : public BackgroundJob {
     std::string collect_key;
   };
 
-  uint64_t limit() const { return is_early_ ? replica_.cuts().expired : replica_.cuts().gc_watermark; }
-  uint64_t left_to_other() const { return is_early_ ? replica_.cuts().gc_watermark : 0; }
+  Timestamp limit() const { return is_early_ ? replica_.cuts().expired : replica_.cuts().gc_watermark; }
+  Timestamp left_to_other() const { return is_early_ ? replica_.cuts().gc_watermark : Timestamp(); }
   bool due() const { return limit() > std::max(done_to_, left_to_other()); }
   bool needs_sweep() const { return is_early_ && limit() > std::max(swept_to_, left_to_other()); }
-  bool only_sweeps() const { return target_ == 0 && !missed_ && !due(); }
+  bool only_sweeps() const { return target_.is_zero() && !missed_ && !due(); }
   bool is_idle() const { return only_sweeps() && !needs_sweep(); }
   bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
@@ -68,22 +68,22 @@ class Collector final : public BackgroundJob {
   const bool is_early_;
   Replica& replica_;
   OpSequence ids_;
-  OpId page_op_ = 0;     // of the page that is being read; 0: none
-  uint64_t target_ = 0;  // of the pass under way; 0: none
-  uint64_t done_to_ = 0;
-  uint64_t done_before_ = 0;  // by the pass before: the next one begins there, as commits may have come late
+  OpId page_op_ = 0;  // of the page that is being read; 0: none
+  Timestamp target_;  // of the pass under way; 0: none
+  Timestamp done_to_;
+  Timestamp done_before_;  // by the pass before: the next one begins there, as commits may have come late
   std::vector<uint32_t> keyspaces_;  // that the pass has still to walk, the last one now
   std::string after_;                // collect key
-  Micros next_at_;
+  Instant next_at_;
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
   bool partly_ = false;  // rows below the target may have to stay, and more may come (RowCuts::ForCollection)
   std::map<OpId, Due> rows_;
 
   // Sweeps. A cut counts as swept after two of them, because a commit may have come too late for the first.
-  uint64_t swept_once_to_ = 0;
-  uint64_t swept_to_ = 0;
-  std::optional<Micros> sweep_began_;  // Set if the pass under way is a sweep.
-  Micros next_sweep_at_;
+  Timestamp swept_once_to_;
+  Timestamp swept_to_;
+  std::optional<Instant> sweep_began_;  // Set if the pass under way is a sweep.
+  Instant next_sweep_at_;
 };
 
 }  // namespace gyre

@@ -11,20 +11,20 @@ DurableWatermarks::DurableWatermarks(const CutMarks& stored, Watermarks& waterma
   durable_.vouched = requested_.vouched = watermarks.cuts().vouched;  // A refill resets it.
 }
 
-void DurableWatermarks::SaveConfirmed(const Turn& turn, uint64_t timestamp) {
+void DurableWatermarks::SaveConfirmed(const Turn& turn, Timestamp timestamp) {
   requested_.confirmed = std::max(requested_.confirmed, timestamp);
   watermarks_.OnConfirmed(requested_.confirmed);
   Save(turn);
 }
 
-void DurableWatermarks::SaveCut(const Turn& turn, uint64_t cut) {
+void DurableWatermarks::SaveCut(const Turn& turn, Timestamp cut) {
   assert(state_.all_complete());  // A cut says that every row below it is here.
   assert(cut > requested_.cut);
   requested_.cut = cut;
   Save(turn);
 }
 
-void DurableWatermarks::SaveAfterRefill(const Turn& turn, uint64_t cut) {
+void DurableWatermarks::SaveAfterRefill(const Turn& turn, Timestamp cut) {
   requested_.cut = durable_.cut = cut;
   watermarks_.OnRefillComplete(cut);
   Save(turn);
@@ -34,9 +34,9 @@ void DurableWatermarks::SaveLearned(const Turn& turn) {
   const CutMarks before = requested_;
   requested_.all = watermarks_.cuts().gc_watermark;
   if (state_.role() != MemberRole::kMember || !state_.all_complete())
-    requested_.excused = std::max(requested_.excused, std::min(watermarks_.cuts().heard_of, kCounterMax));
+    requested_.excused = std::max(requested_.excused, std::min(watermarks_.cuts().heard_of, kTimestampMax));
   // An excuse also records that this store has been a member's, even if no timestamp was confirmed yet.
-  if (state_.role() == MemberRole::kJoining) requested_.excused = std::max<uint64_t>(requested_.excused, 1);
+  if (state_.role() == MemberRole::kJoining) requested_.excused = std::max(requested_.excused, Timestamp(1));
   if (requested_ != before || CanVouchForMore()) Save(turn);
 }
 

@@ -35,15 +35,15 @@ class DurableWatermarks {
   const CutMarks& requested() const { return requested_; }
   bool is_saving() const { return saving_; }
   // Whether all members have held a cut that this store neither held nor was excused from.
-  bool HasMissed(uint64_t gc_watermark) const {
+  bool HasMissed(Timestamp gc_watermark) const {
     return gc_watermark > std::max(requested_.cut, requested_.excused);
   }
 
-  void SaveConfirmed(const Turn& turn, uint64_t timestamp);
+  void SaveConfirmed(const Turn& turn, Timestamp timestamp);
   // REQUIRES: the store is complete, and `cut` is above requested().cut.
-  void SaveCut(const Turn& turn, uint64_t cut);
+  void SaveCut(const Turn& turn, Timestamp cut);
   // Replaces the cut of the lost store by that of the refill's sources, with immediate effect.
-  void SaveAfterRefill(const Turn& turn, uint64_t cut);
+  void SaveAfterRefill(const Turn& turn, Timestamp cut);
   // Saves the GC watermark, the excused cut and the vouched cut, if any of them has risen. The GC watermark
   // is durable no later than the first erasure that relies on it.
   void SaveLearned(const Turn& turn);

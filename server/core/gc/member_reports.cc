@@ -39,50 +39,50 @@ const MemberReports::Entry* MemberReports::Find(NodeId node) const {
   return entry == entries_.end() ? nullptr : &entry->second;
 }
 
-uint64_t MemberReports::Lowest(const Turn& turn, const peer::CutReport& own, CutStage stage) const {
-  uint64_t lowest = UINT64_MAX;
+Timestamp MemberReports::Lowest(const Turn& turn, const peer::CutReport& own, CutStage stage) const {
+  Timestamp lowest = kTimestampInfinite;
   for (const NodeId node : ActiveMembers(turn.layouts)) {
     if (node == turn.self) {
       lowest = std::min(lowest, own.*stage);
       continue;
     }
     const Entry* const entry = Find(node);
-    if (entry == nullptr) return 0;
-    if (stage == &peer::CutReport::exchanged && entry->fence != turn.view()->layout.fence) return 0;
+    if (entry == nullptr) return Timestamp();
+    if (stage == &peer::CutReport::exchanged && entry->fence != turn.view()->layout.fence) return Timestamp();
     lowest = std::min(lowest, entry->cuts.*stage);
   }
-  return lowest == UINT64_MAX ? 0 : lowest;  // All members may be declared dead.
+  return lowest == kTimestampInfinite ? Timestamp() : lowest;  // All members may be declared dead.
 }
 
-uint64_t MemberReports::HighestOfThisLayout(const Turn& turn) const {
-  uint64_t highest = 0;
+Timestamp MemberReports::HighestOfThisLayout(const Turn& turn) const {
+  Timestamp highest;
   for (const auto& [node, entry] : entries_) {
     if (entry.fence == turn.view()->layout.fence)
       highest = std::max({highest, entry.cuts.cut, entry.cuts.kept_cut});
   }
-  return std::min(highest, kCounterMax);
+  return std::min(highest, kTimestampMax);
 }
 
-uint64_t MemberReports::CutOfCompleteReplicas(const Turn& turn) const {
+Timestamp MemberReports::CutOfCompleteReplicas(const Turn& turn) const {
   // A member that leaves has ranges only in the old layout.
   const bool stays = turn.view()->ring.IndexOf(turn.self) >= 0;
   const std::shared_ptr<const View>& view = stays ? turn.view() : turn.reads();
-  std::vector<uint64_t> cuts(view->ring.members().size());
+  std::vector<Timestamp> cuts(view->ring.members().size());
   for (const auto& [node, entry] : entries_) {
     const int index = view->ring.IndexOf(node);
     if (index >= 0 && !entry.cuts.incomplete) cuts[index] = entry.cuts.cut;
   }
   std::set<Copies> seen;
-  std::optional<uint64_t> lowest;
+  std::optional<Timestamp> lowest;
   for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
     if (!seen.insert(keyspace.copies()).second) continue;
     for (const ReplicaRange& range : ranges_.OwnOf(view, keyspace, turn.self)) {
-      uint64_t cut = 0;
+      Timestamp cut;
       for (const MemberIndex index : range.members) cut = std::max(cut, cuts[index]);
       lowest = std::min(lowest.value_or(cut), cut);
     }
   }
-  return lowest.value_or(0);
+  return lowest.value_or(Timestamp());
 }
 
 bool MemberReports::ShowLostPromises(const Turn& turn) const {
@@ -105,7 +105,7 @@ bool MemberReports::ShowCutBeforeRebalance(const Turn& turn) const {
     const Entry* const entry = Find(old.id);
     if (entry == nullptr || entry->fence != turn.view()->layout.fence) {
       all_reported = all_reported && turn.layouts.GaveUp(old.id);
-    } else if (!entry->cuts.incomplete || entry->cuts.kept_cut != 0) {
+    } else if (!entry->cuts.incomplete || !entry->cuts.kept_cut.is_zero()) {
       return true;
     }
   }

@@ -14,7 +14,7 @@
 namespace gyre {
 
 // One of the four stages of stable_cut.h.
-using CutStage = uint64_t peer::CutReport::*;
+using CutStage = Timestamp peer::CutReport::*;
 
 // Methods that take a Turn require a layout, and look at every member. Not thread-safe.
 class MemberReports {
@@ -38,12 +38,12 @@ class MemberReports {
   const Entry* Find(NodeId node) const;
 
   // The minimum over all members, with `own` for this node. It is 0 while one of them has not reported.
-  uint64_t Lowest(const Turn& turn, const peer::CutReport& own, CutStage stage) const;
+  Timestamp Lowest(const Turn& turn, const peer::CutReport& own, CutStage stage) const;
   // The highest cut of a peer with this node's fence. One with a later layout may have gone on without it.
-  uint64_t HighestOfThisLayout(const Turn& turn) const;
+  Timestamp HighestOfThisLayout(const Turn& turn) const;
   // The highest cut that, in each of this node's ranges, some complete replica holds. It is 0 if one range
   // has no complete replica.
-  uint64_t CutOfCompleteReplicas(const Turn& turn) const;
+  Timestamp CutOfCompleteReplicas(const Turn& turn) const;
 
   // Whether the reports show what this node may have confirmed with a lost store. One complete member
   // suffices, because every cut needed that member's confirmation, too.

@@ -28,7 +28,7 @@ void StableCut::AdvanceConfirmed(const Turn& turn, const CutFacts& facts) {
   report_.confirmed = tracker_.disk().durable().confirmed;
   if (!facts.heartbeat_due_soon) return;
   if (turn.layouts.cut_rests() || facts.hands_over) {
-    candidate_ = 0;
+    candidate_ = Timestamp();
   } else if (!tracker_.disk().is_saving()) {
     Confirm(turn, facts);
   }
@@ -37,44 +37,46 @@ void StableCut::AdvanceConfirmed(const Turn& turn, const CutFacts& facts) {
 
 // The promise is kept from the moment it is decided, and reported once it is durable.
 void StableCut::Confirm(const Turn& turn, const CutFacts& facts) {
-  if (candidate_ == 0) {
-    const uint64_t ready = Lowest(turn, &peer::CutReport::ready);
+  if (candidate_.is_zero()) {
+    const Timestamp ready = Lowest(turn, &peer::CutReport::ready);
     if (ready <= report_.confirmed || !facts.hints_all_known) return;
     candidate_ = ready;
     watermarks_.OnConfirmationBegun(ready);  // The promise will not wait for later operations.
-    if (first_candidate_ == 0) first_candidate_ = ready;
+    if (first_candidate_.is_zero()) first_candidate_ = ready;
     begun_before_ = facts.ops.next;
   }
   if (facts.ops.AnyBefore(begun_before_) || facts.holds_data_hints) return;
   assert(!turn.layouts.cut_rests() && !facts.hands_over);  // Rows that still move could pass for old ones.
-  tracker_.disk().SaveConfirmed(turn, std::exchange(candidate_, 0));
+  tracker_.disk().SaveConfirmed(turn, std::exchange(candidate_, Timestamp()));
 }
 
 // A time that is ahead of this node's clock was confirmed while all clocks were wrong.
 void StableCut::AdvanceExpired(const Turn& turn) {
   if (!turn.conditions.AnyRefusesPuts()) return;
-  const uint64_t confirmed = Lowest(turn, &peer::CutReport::confirmed);
-  if (confirmed <= CounterOfMillis(turn.time_ms)) watermarks_.OnExpiredUpTo(confirmed);
+  const Timestamp confirmed = Lowest(turn, &peer::CutReport::confirmed);
+  if (confirmed <= Timestamp::FromMillis(turn.time_ms)) watermarks_.OnExpiredUpTo(confirmed);
 }
 
 // Anti-entropy does the work of this stage. HeartbeatJob tells it what all members have confirmed.
 void StableCut::AdvanceExchanged(const CutFacts& facts) {
-  report_.exchanged = facts.incomplete() || facts.hands_over ? 0 : facts.exchanged;
+  report_.exchanged = facts.incomplete() || facts.hands_over ? Timestamp() : facts.exchanged;
 }
 
 void StableCut::AdvanceCut(const Turn& turn, const CutFacts& facts) {
   DurableWatermarks& disk = tracker_.disk();
-  report_.cut = facts.incomplete() ? 0 : disk.durable().cut;
-  report_.kept_cut = facts.incomplete() && !facts.refilling ? disk.durable().cut : 0;
+  report_.cut = facts.incomplete() ? Timestamp() : disk.durable().cut;
+  report_.kept_cut = facts.incomplete() && !facts.refilling ? disk.durable().cut : Timestamp();
   if (facts.incomplete() || !tracker_.is_member()) return;
   // This disk may be a snapshot that is too recent to be detected, and still lack rows. So only an exchange
   // that began in this run counts.
-  uint64_t reached = Lowest(turn, &peer::CutReport::exchanged);
-  if (first_candidate_ == 0 || reached < first_candidate_) reached = 0;
+  Timestamp reached = Lowest(turn, &peer::CutReport::exchanged);
+  if (first_candidate_.is_zero() || reached < first_candidate_) reached = Timestamp();
   // A node that has copied ranges takes the cut of its sources with them. Otherwise the other replicas would
   // refuse its old rows. A cut that is ahead of this node's clock comes from a wrong clock.
-  const uint64_t of_sources = disk.durable().cut < disk.requested().excused ? tracker_.CutOfSources(turn) : 0;
-  if (of_sources <= CounterOfMillis(turn.now.wall_ms + drift_ms_)) reached = std::max(reached, of_sources);
+  const Timestamp of_sources =
+      disk.durable().cut < disk.requested().excused ? tracker_.CutOfSources(turn) : Timestamp();
+  if (of_sources <= Timestamp::FromMillis(turn.now.wall_ms + drift_ms_))
+    reached = std::max(reached, of_sources);
   if (reached > disk.requested().cut) disk.SaveCut(turn, reached);
 }
 

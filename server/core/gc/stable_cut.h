@@ -52,7 +52,7 @@ struct CutFacts {
   bool hints_all_known = false;  // Handoff::knows_all.
   bool holds_data_hints = false;
   RunningOps ops = {};
-  uint64_t exchanged = 0;     // Exchange::exchanged.
+  Timestamp exchanged;        // Exchange::exchanged.
   int64_t clock_step_ms = 0;  // StepFilter::step_ms.
 
   bool incomplete() const { return refilling || has_incoming_ranges; }
@@ -64,7 +64,7 @@ class StableCut {
  public:
   // `drift_ms` is how far apart correct clocks may be, and `leased` is the highest timestamp that the last
   // run may have assigned. The references must outlive this.
-  StableCut(WatermarkTracker& tracker, Watermarks& watermarks, uint64_t drift_ms, uint64_t leased)
+  StableCut(WatermarkTracker& tracker, Watermarks& watermarks, uint64_t drift_ms, Timestamp leased)
       : tracker_(tracker),
         watermarks_(watermarks),
         drift_ms_(drift_ms),
@@ -75,7 +75,7 @@ class StableCut {
   // This node's progress at the last Advance.
   const peer::CutReport& report() const { return report_; }
   // The lowest timestamp that any member has reached in `stage`.
-  uint64_t Lowest(const Turn& turn, CutStage stage) const {
+  Timestamp Lowest(const Turn& turn, CutStage stage) const {
     return tracker_.reports().Lowest(turn, report_, stage);
   }
 
@@ -92,9 +92,9 @@ class StableCut {
   const uint64_t drift_ms_;
   Readiness readiness_;
   peer::CutReport report_;
-  uint64_t candidate_ = 0;        // The timestamp that is being confirmed, or 0.
-  OpId begun_before_ = 0;         // The candidate waits for the operations below this id.
-  uint64_t first_candidate_ = 0;  // Of this run, or 0.
+  Timestamp candidate_;        // The timestamp that is being confirmed, or 0.
+  OpId begun_before_ = 0;      // The candidate waits for the operations below this id.
+  Timestamp first_candidate_;  // Of this run, or 0.
 };
 
 }  // namespace gyre

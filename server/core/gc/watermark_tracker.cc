@@ -24,7 +24,7 @@ void WatermarkTracker::UpdateFromAll(const Turn& turn, const peer::CutReport& ow
 }
 
 void WatermarkTracker::Apply(const Turn& turn, const peer::CutReport& report) {
-  watermarks_.OnPeerWatermarks(report, CounterOfMillis(turn.now.wall_ms + drift_ms_));
+  watermarks_.OnPeerWatermarks(report, Timestamp::FromMillis(turn.now.wall_ms + drift_ms_));
 }
 
 void WatermarkTracker::FinishUpdate(const Turn& turn) {
@@ -41,19 +41,20 @@ void WatermarkTracker::OnReplicasChanged(const Turn& turn) {
   // A node whose join is aborted can hand over only what it has vouched for by then.
   disk_.SaveVouched(turn);
   const bool was_non_member = !is_member();
-  state_.OnMembersChanged(turn, /*was_member=*/disk_.requested().excused != 0);
+  state_.OnMembersChanged(turn, /*was_member=*/!disk_.requested().excused.is_zero());
   reports_.OnMembersChanged(turn, was_non_member);
 }
 
-bool WatermarkTracker::LearnTimestampFloor(const Turn& turn) {
+bool WatermarkTracker::LearnWriteBound(const Turn& turn) {
   if (watermarks_.cuts().known || turn.view() == nullptr || !reports_.ShowLostPromises(turn)) return false;
-  watermarks_.OnFloorLearned();
+  watermarks_.OnWriteBoundLearned();
   return true;
 }
 
 // Without the GC watermark, this node could neither heal a replica, nor show an older copy what was deleted.
-uint64_t WatermarkTracker::CutOfSources(const Turn& turn) const {
-  return is_member() ? std::max(reports_.CutOfCompleteReplicas(turn), watermarks_.cuts().gc_watermark) : 0;
+Timestamp WatermarkTracker::CutOfSources(const Turn& turn) const {
+  return is_member() ? std::max(reports_.CutOfCompleteReplicas(turn), watermarks_.cuts().gc_watermark)
+                     : Timestamp();
 }
 
 bool WatermarkTracker::excuse_is_durable() const {

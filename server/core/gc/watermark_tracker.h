@@ -6,7 +6,7 @@
 //
 //   - After a start: is its disk an older copy? Admits checks that.
 //   - After the loss of its store, or when it joins: which timestamps have the members confirmed? It must
-//     write above them (LearnTimestampFloor).
+//     write above them (LearnWriteBound).
 //   - When it joins again: has the cut advanced without it? Then its leftover rows are suspect.
 //   - When it has copied rows: which cut do its sources hold? It takes that cut over (CutOfSources).
 #pragma once
@@ -41,11 +41,11 @@ class WatermarkTracker {
   void OnReplicasChanged(const Turn& turn);
   void OnRefillComplete(const Turn& turn) { disk_.SaveAfterRefill(turn, CutOfSources(turn)); }
   // Returns true once, when the node may assign timestamps again. It needs no layout.
-  bool LearnTimestampFloor(const Turn& turn);
+  bool LearnWriteBound(const Turn& turn);
 
   // The cut that this node's copied rows are good for. The sources may have left or be down by now, but each
   // of them has held the GC watermark.
-  uint64_t CutOfSources(const Turn& turn) const;
+  Timestamp CutOfSources(const Turn& turn) const;
   // Whether a joining node has saved its excused cut (durable_watermarks.h). It must not report its sync
   // before. After a restart as a member, it would otherwise take its low cut for the sign of an older copy.
   bool excuse_is_durable() const;

@@ -16,17 +16,17 @@ void ClusterClock::Check(const Turn& turn) {
   Agree(turn);
 }
 
-Micros ClusterClock::RoundTripInRegion(const Turn& turn) const {
+Duration ClusterClock::RoundTripInRegion(const Turn& turn) const {
   std::vector<NodeId> members = ActiveMembers(turn.layouts);
   std::erase_if(members, [&](NodeId node) { return turn.IsFar(node); });
   return peers_.MedianRoundTrip(turn.now, members);
 }
 
-peer::ClockSample ClusterClock::SampleFor(const Turn& turn, NodeId node, uint64_t newest) const {
+peer::ClockSample ClusterClock::SampleFor(const Turn& turn, NodeId node, Timestamp newest) const {
   peer::ClockSample sample;
   peers_.Stamp(turn.now, node, sample);
   if (!turn.view()->layout.regions.empty()) PeerClocks::Lend(turn.now, agreed_, sample);
-  if (newest > CounterOfMillis(turn.time_ms + agreed_.drift_ms)) sample.ahead = newest;
+  if (newest > Timestamp::FromMillis(turn.time_ms + agreed_.drift_ms)) sample.ahead = newest;
   return sample;
 }
 

@@ -41,10 +41,10 @@ class ClusterClock {
   void Check(const Turn& turn);
 
   // The sample for a heartbeat to `node`. `newest` is the highest timestamp that this node knows of.
-  peer::ClockSample SampleFor(const Turn& turn, NodeId node, uint64_t newest) const;
+  peer::ClockSample SampleFor(const Turn& turn, NodeId node, Timestamp newest) const;
 
   // As PeerClocks::MedianRoundTrip, to the members of this node's region.
-  Micros RoundTripInRegion(const Turn& turn) const;
+  Duration RoundTripInRegion(const Turn& turn) const;
 
   // The time in milliseconds since 1970, after both stages.
   uint64_t TimeMs(Now reading) const { return agreed_.StartOfTtlMs(filter_.Filtered(reading)); }

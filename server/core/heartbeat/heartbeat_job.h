@@ -34,7 +34,7 @@ class HeartbeatJob final : public BackgroundJob {
   HeartbeatJob(const Parts& parts, const CutMarks& stored, OpId first_op);
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override { return sender_.next_round_at(); }
+  std::optional<Instant> next_deadline() const override { return sender_.next_round_at(); }
   // As WatermarkTracker::Admits. Only such a heartbeat may be passed to OnHeartbeat.
   bool Admits(const Turn& turn, uint64_t epoch, const peer::Heartbeat& heartbeat) {
     return tracker_.Admits(turn, epoch, heartbeat.cuts);
@@ -53,7 +53,7 @@ class HeartbeatJob final : public BackgroundJob {
   void Notify(const Turn& turn, NodeId node) { sender_.SendTo(turn, node); }
 
   // As in WatermarkTracker.
-  bool LearnTimestampFloor(const Turn& turn) { return tracker_.LearnTimestampFloor(turn); }
+  bool LearnWriteBound(const Turn& turn) { return tracker_.LearnWriteBound(turn); }
   bool excuse_is_durable() const { return tracker_.excuse_is_durable(); }
   // As of the last round.
   const std::vector<GcBlocker>& blockers() const { return blockers_; }

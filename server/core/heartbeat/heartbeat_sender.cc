@@ -6,12 +6,12 @@
 
 namespace gyre {
 
-Micros HeartbeatSender::IntervalIn(const Layout& layout) {
+Duration HeartbeatSender::IntervalIn(const Layout& layout) {
   return IsLarge(layout) ? kLargeEvery : kRoundEvery;
 }
 
 bool HeartbeatSender::IsDueSoon(const Turn& turn) const {
-  const Micros lead = IsLarge(turn.view()->layout) ? kRoundEvery : Micros{};
+  const Duration lead = IsLarge(turn.view()->layout) ? kRoundEvery : Duration();
   return turn.now.steady + lead >= broadcast_at_;
 }
 
@@ -34,7 +34,7 @@ bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::CutReport& report) 
 
 bool HeartbeatSender::IsUrgent(const Turn& turn, const peer::Condition& condition) const {
   if (condition.disk != condition_.disk) return true;
-  const auto is_long = [](Micros round_trip) { return round_trip >= Conditions::kSlowFrom; };
+  const auto is_long = [](Duration round_trip) { return round_trip >= Conditions::kSlowFrom; };
   return is_long(condition.round_trip) != is_long(condition_.round_trip) && !IsLarge(turn.view()->layout);
 }
 

@@ -38,8 +38,8 @@ class HeartbeatSender {
   HeartbeatSender(const Sources& sources, OpId first_op) : sources_(sources), next_op_(first_op) {}
 
   // The longest time between two broadcasts.
-  static Micros IntervalIn(const Layout& layout);
-  Micros next_round_at() const { return next_round_at_; }
+  static Duration IntervalIn(const Layout& layout);
+  Instant next_round_at() const { return next_round_at_; }
   // Whether this round will end with a broadcast, whatever its report says.
   bool IsDue(const Turn& turn) const { return turn.now.steady >= broadcast_at_; }
   // As IsDue, but in a large cluster also true one round earlier. What is written to disk in such a round is
@@ -69,9 +69,9 @@ class HeartbeatSender {
   const peer::Condition& condition() const { return condition_; }
 
  private:
-  static constexpr Micros kRoundEvery = Seconds(1);
-  static constexpr Micros kLargeEvery = Millis(4500);  // PeerClocks forgets a clock after two of these.
-  static constexpr Micros kSoon = Millis(50);
+  static constexpr Duration kRoundEvery = Seconds(1);
+  static constexpr Duration kLargeEvery = Millis(4500);  // PeerClocks forgets a clock after two of these.
+  static constexpr Duration kSoon = Millis(50);
 
   bool IsUrgent(const Turn& turn, const peer::CutReport& report) const;
   bool IsUrgent(const Turn& turn, const peer::Condition& condition) const;
@@ -82,8 +82,8 @@ class HeartbeatSender {
 
   const Sources sources_;
   OpId next_op_;
-  Micros next_round_at_;
-  Micros broadcast_at_;
+  Instant next_round_at_;
+  Instant broadcast_at_;
   uint64_t broadcast_ms_ = 0;
   // As last broadcast.
   peer::CutReport report_;

@@ -8,10 +8,10 @@ namespace gyre {
 
 void PeerClocks::Stamp(Now now, NodeId node, peer::ClockSample& state) const {
   state.wall_ms = now.wall_ms;
-  state.steady = std::max(now.steady, Micros{1});
+  state.steady = std::max(now.steady, Instant(Duration(1)));
   const auto clock = clocks_.find(node);
   const bool echoes = clock != clocks_.end();
-  state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Micros{};
+  state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Instant();
 }
 
 void PeerClocks::Lend(Now now, const AgreedClock& clock, peer::ClockSample& state) {
@@ -23,10 +23,10 @@ void PeerClocks::Lend(Now now, const AgreedClock& clock, peer::ClockSample& stat
 bool PeerClocks::Heard(Now now, NodeId node, const peer::ClockSample& state) {
   const int64_t least = Now{now.steady, state.wall_ms, now.slept_ms}.wall_offset_ms();
   // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
-  constexpr Micros kAheadMax = Millis(10);
+  constexpr Duration kAheadMax = Millis(10);
   int64_t most = kUnbounded;
-  if (state.echo != Micros{} && state.echo < now.steady + kAheadMax) {
-    most = least + std::max<int64_t>((now.steady - state.echo).value / 1000, 0);
+  if (state.echo != Instant() && state.echo < now.steady + kAheadMax) {
+    most = least + std::max<int64_t>(WholeMillis(now.steady - state.echo), 0);
   }
   Clock heard = {{least, most}, now.steady, state.steady};
   if (state.checked_least_ms != 0 && state.checked_least_ms <= state.checked_most_ms) {
@@ -34,7 +34,7 @@ bool PeerClocks::Heard(Now now, NodeId node, const peer::ClockSample& state) {
                   most + static_cast<int64_t>(state.checked_most_ms - state.wall_ms)};
   }
   const bool first = clocks_.insert_or_assign(node, heard).second;
-  return first || state.echo == Micros{};
+  return first || state.echo == Instant();
 }
 
 const PeerClocks::Clock* PeerClocks::Find(Now now, NodeId node) const {
@@ -125,7 +125,7 @@ int64_t PeerClocks::OffsetMs(Now now, std::span<const NodeId> members) const {
   return own - *median;
 }
 
-Micros PeerClocks::MedianRoundTrip(Now now, std::span<const NodeId> peers) const {
+Duration PeerClocks::MedianRoundTrip(Now now, std::span<const NodeId> peers) const {
   std::vector<int64_t> round_trips_ms;
   for (const NodeId node : peers) {
     const Clock* const clock = Find(now, node);

@@ -42,17 +42,17 @@ class PeerClocks {
   int64_t OffsetMs(Now now, std::span<const NodeId> members) const;
 
   // The lower median of the last round trips to `peers`, rounded up to milliseconds. Zero if none is known.
-  Micros MedianRoundTrip(Now now, std::span<const NodeId> peers) const;
+  Duration MedianRoundTrip(Now now, std::span<const NodeId> peers) const;
 
  private:
-  static constexpr Micros kForgottenAfter = Seconds(10);
+  static constexpr Duration kForgottenAfter = Seconds(10);
   static constexpr int64_t kRoundTripMaxMs = 1000;  // of a message that OffsetMs goes by
   static constexpr int64_t kUnbounded = INT64_MAX / 4;
 
   struct Clock {
     AgreedClock::Offsets offsets;
-    Micros heard_at;
-    Micros its_steady;                              // The sender's steady clock in that message.
+    Instant heard_at;
+    Instant its_steady;                             // The sender's steady clock in that message.
     std::optional<AgreedClock::Offsets> lent = {};  // Its checked time, widened by the age of that message.
   };
   // The narrowest lent time that fits this node's clock, and the `median` as far as that is known.

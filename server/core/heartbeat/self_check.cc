@@ -5,22 +5,22 @@ namespace gyre {
 namespace {
 
 // By then the timestamps that were reserved on disk have run out, so the node can coordinate no write.
-constexpr Micros kStalledAfter = Seconds(1);
-constexpr Micros kPausedAfter = Millis(1200);  // Rounds and heartbeats are a second apart.
+constexpr Duration kStalledAfter = Seconds(1);
+constexpr Duration kPausedAfter = Millis(1200);  // Rounds and heartbeats are a second apart.
 
 }  // namespace
 
-peer::Condition SelfCheck::Run(Micros now, const Replica& replica, Micros round_trip) {
+peer::Condition SelfCheck::Run(Instant now, const Replica& replica, Duration round_trip) {
   // After a pause of the whole process, the disk's answer may be the next input. The peers' last heartbeats
   // have waited, too, so they say nothing about the links.
   if (now - std::exchange(ran_at_, now) > kPausedAfter) {
     waiting_since_.reset();
     resumed_at_ = now;
   }
-  return {CheckDisk(now, replica), now - resumed_at_ > kPausedAfter ? round_trip : Micros{}};
+  return {CheckDisk(now, replica), now - resumed_at_ > kPausedAfter ? round_trip : Duration()};
 }
 
-peer::Condition::Disk SelfCheck::CheckDisk(Micros now, const Replica& replica) {
+peer::Condition::Disk SelfCheck::CheckDisk(Instant now, const Replica& replica) {
   using enum peer::Condition::Disk;
   if (!waiting_since_ && replica.awaits_disk()) waiting_since_ = now;
   stalled_ = stalled_ || (waiting_since_ && now - *waiting_since_ >= kStalledAfter);

@@ -12,7 +12,7 @@ namespace gyre {
 class SelfCheck {
  public:
   // To be called at least once a second. `round_trip` is the latest median, or zero if there is none.
-  peer::Condition Run(Micros now, const Replica& replica, Micros round_trip);
+  peer::Condition Run(Instant now, const Replica& replica, Duration round_trip);
   // The disk has finished a batch. Returns whether it had counted as stalled.
   bool OnBatchEnded() {
     waiting_since_.reset();
@@ -20,11 +20,11 @@ class SelfCheck {
   }
 
  private:
-  peer::Condition::Disk CheckDisk(Micros now, const Replica& replica);
+  peer::Condition::Disk CheckDisk(Instant now, const Replica& replica);
 
-  Micros ran_at_;
-  Micros resumed_at_;
-  std::optional<Micros> waiting_since_;  // The first run since the last batch that found a write pending.
+  Instant ran_at_;
+  Instant resumed_at_;
+  std::optional<Instant> waiting_since_;  // The first run since the last batch that found a write pending.
   bool stalled_ = false;
 };
 

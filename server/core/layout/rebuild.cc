@@ -146,7 +146,7 @@ RebuildObstacle ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
 
 std::string CommandToAcceptDamage(NodeId node) { return "gyre cluster accept-damage " + ToString(node); }
 
-bool RebuildNotice::HasRunOut(Micros now, bool free, const Layouts& layouts) {
+bool RebuildNotice::HasRunOut(Instant now, bool free, const Layouts& layouts) {
   if (!free) {
     given_at_.reset();
     return false;

@@ -46,10 +46,10 @@ class RebuildNotice {
  public:
   // To be called at least once a second. `free`: there is no obstacle, and the node announces that. True: it
   // may begin.
-  bool HasRunOut(Micros now, bool free, const Layouts& layouts);
+  bool HasRunOut(Instant now, bool free, const Layouts& layouts);
 
  private:
-  std::optional<Micros> given_at_;
+  std::optional<Instant> given_at_;
 };
 
 }  // namespace gyre

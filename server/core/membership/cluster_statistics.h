@@ -18,9 +18,9 @@ namespace gyre {
 
 // What a node sees of another one.
 struct Sight {
-  bool up = false;                   // linked both ways, and not suspected; a node sees itself up
-  bool suspected = true;             // by the failure detector, which watches only members
-  std::optional<Micros> silent_for;  // since gossip last brought news of it; nullopt: none in this life
+  bool up = false;                     // linked both ways, and not suspected; a node sees itself up
+  bool suspected = true;               // by the failure detector, which watches only members
+  std::optional<Duration> silent_for;  // since gossip last brought news of it; nullopt: none in this life
 };
 
 // `known` and `steps`: as Membership has them. A pure function.

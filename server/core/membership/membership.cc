@@ -10,7 +10,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kLookAtMoves = Millis(50);
+constexpr Duration kLookAtMoves = Millis(50);
 
 }  // namespace
 
@@ -89,9 +89,9 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
   gossip_.AskForEpoch(spreading_.Tick(now, out), out);
 }
 
-Micros Membership::next_deadline() const {
+Instant Membership::next_deadline() const {
   if (!store_.older_copy().empty()) return moves_at_;
-  const Micros next = spreading_.next_deadline(proposals_.next_deadline(gossip_.next_round()));
+  const Instant next = spreading_.next_deadline(proposals_.next_deadline(gossip_.next_round()));
   return known_.moves.moving() ? std::min(next, moves_at_) : next;
 }
 

@@ -63,7 +63,7 @@ class Membership {
   // Answered as StopClaim::Ask says.
   void AskAboutStop(Now now, StopRequest request, MembershipOutbox& out);
   void Tick(Now now, MembershipOutbox& out);  // gossip, retries, deadlines, steps
-  Micros next_deadline() const;               // when Tick has something to do
+  Instant next_deadline() const;              // when Tick has something to do
   // The lane heard that `peer` knows more of the layouts.
   void WantLayout(Now now, NodeId peer, MembershipOutbox& out) { gossip_.WantLayout(now, peer, out); }
 
@@ -93,12 +93,12 @@ class Membership {
   // This node has left, and may be stopped.
   bool may_be_stopped() const { return local_.may_be_stopped(); }
   const LostSide& lost_side() const { return lost_side_; }
-  bool IsWantedElsewhere(Micros now) const { return filter_.IsWantedElsewhere(now); }
+  bool IsWantedElsewhere(Instant now) const { return filter_.IsWantedElsewhere(now); }
   const StopClaim& stop_claim() const { return stop_claim_; }
   // All nodes heard of, by id, this one included; remembered over restarts.
   const std::map<NodeId, NodeInfoValue>& known() const { return known_.book.nodes(); }
   // When a node was last heard of (a heartbeat newer than before); nullopt: never in this life.
-  std::optional<Micros> last_heard(NodeId node) const { return known_.book.last_heard(node); }
+  std::optional<Instant> last_heard(NodeId node) const { return known_.book.last_heard(node); }
   // It has lost its store, and with it what it voted for: it does not vote before the next layout.
   bool Abstains() const { return votes_.Abstains(); }
   // Which members this node was not told of for too long. It steers routing only.
@@ -144,7 +144,7 @@ class Membership {
   StopClaim stop_claim_;
 
   uint64_t handed_out_ = 0;  // the stamp of the layouts that were last handed out
-  Micros moves_at_;          // when to look at the lane's steps
+  Instant moves_at_;         // when to look at the lane's steps
 };
 
 }  // namespace gyre

@@ -43,7 +43,7 @@ class BackgroundJob : public RequestOwner {
   // that its store is an older copy.
   virtual void Tick(const Turn& turn) = 0;
   // The time on the steady clock by which the job needs a tick, or nullopt if it waits for an input.
-  virtual std::optional<Micros> next_deadline() const = 0;
+  virtual std::optional<Instant> next_deadline() const = 0;
 
   // Some key may have other replicas: a rebalance has begun or ended, or a node was removed or declared dead.
   // It also announces the first layout.

@@ -181,8 +181,8 @@ struct ChangesResult {
   bool gap = false;
   bool overrun = false;
   bool at_end = false;
-  uint64_t newest_counter = 0;
-  uint64_t cut_of_all = 0;
+  Timestamp newest_counter;
+  Timestamp cut_of_all;
   std::shared_ptr<const Sources>
       sources;  // mostly null; apart, so that the results of other calls stay small
 };

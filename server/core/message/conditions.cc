@@ -34,16 +34,16 @@ bool Conditions::AnyRefusesPuts() const {
          std::ranges::any_of(by_node_, [](const auto& each) { return RefusesPuts(each.second.disk); });
 }
 
-std::optional<Micros> Conditions::UsualRoundTripMax(NodeId self) const {
-  const Micros own = Of(self).round_trip;
-  return own == Micros{} ? std::nullopt : std::optional(Micros{own.value * kSlowFactor});
+std::optional<Duration> Conditions::UsualRoundTripMax(NodeId self) const {
+  const Duration own = Of(self).round_trip;
+  return own == Duration() ? std::nullopt : std::optional(own * kSlowFactor);
 }
 
 bool Conditions::IsSlowAmong(const Layouts& layouts, NodeId node, std::span<const NodeId> replicas) const {
-  const Micros round_trip = Of(node).round_trip;
+  const Duration round_trip = Of(node).round_trip;
   return round_trip >= kSlowFrom && std::ranges::any_of(replicas, [&](NodeId other) {
-           const Micros faster = Of(other).round_trip;
-           return faster != Micros{} && faster.value * kSlowFactor <= round_trip.value &&
+           const Duration faster = Of(other).round_trip;
+           return faster != Duration() && faster * kSlowFactor <= round_trip &&
                   layouts.RegionOf(other) == layouts.RegionOf(node);
          });
 }

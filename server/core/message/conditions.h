@@ -20,7 +20,7 @@ class Conditions {
  public:
   using Disk = peer::Condition::Disk;
   // A node with a shorter round trip is never slow.
-  static constexpr Micros kSlowFrom = Millis(50);
+  static constexpr Duration kSlowFrom = Millis(50);
 
   // `node` may be this node.
   void Set(NodeId node, const peer::Condition& condition);
@@ -43,7 +43,7 @@ class Conditions {
   }
   // The longest round trip from `self` to a member of its region that distance can explain, or nullopt if
   // that is unknown.
-  std::optional<Micros> UsualRoundTripMax(NodeId self) const;
+  std::optional<Duration> UsualRoundTripMax(NodeId self) const;
   // Whether the round trip of `node` is many times that of another of `replicas` in the same region. So if
   // all are distant, none is slow, and a keyspace's home region keeps its role.
   bool IsSlowAmong(const Layouts& layouts, NodeId node, std::span<const NodeId> replicas) const;

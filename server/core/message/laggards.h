@@ -12,22 +12,23 @@ namespace gyre {
 
 class Laggards {
  public:
-  static constexpr Micros kFor = Seconds(1);
+  static constexpr Duration kFor = Seconds(1);
 
-  void Add(NodeId node, Micros now) { until_[node] = now + kFor; }
-  bool Has(NodeId node, Micros now) const {
+  void Add(NodeId node, Instant now) { until_[node] = now + kFor; }
+  bool Has(NodeId node, Instant now) const {
     const auto found = until_.find(node);
     return found != until_.end() && now < found->second;
   }
   // Of replicas that would do equally well, a read asks the one with the lowest rank. All reads within a
   // moment choose the same one, so that they share a message and an answer.
-  std::pair<bool, uint64_t> RankOf(NodeId node, Micros now) const {
-    constexpr int64_t kMomentMicros = 10'000;
-    return {Has(node, now), PlaceInRound(node.value, static_cast<uint64_t>(now.value / kMomentMicros))};
+  std::pair<bool, uint64_t> RankOf(NodeId node, Instant now) const {
+    constexpr Duration kMoment = Millis(10);
+    return {Has(node, now),
+            PlaceInRound(node.value, static_cast<uint64_t>(now.time_since_epoch() / kMoment))};
   }
 
  private:
-  absl::flat_hash_map<NodeId, Micros> until_;  // nodes that ever were late: members, and there are few
+  absl::flat_hash_map<NodeId, Instant> until_;  // nodes that ever were late: members, and there are few
 };
 
 }  // namespace gyre

@@ -6,15 +6,15 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kPacePeriod = Millis(250);
-constexpr Micros kCarefulFor = Seconds(15);
-constexpr Micros kQueueStandsAfter = Seconds(5);
-constexpr Micros kRouteChangedAfter = Seconds(20);
-constexpr Micros kLinkIdleAfter = Seconds(3);
-constexpr Micros kLinkLateAfter = Seconds(1);
-constexpr Micros kBackloggedAfter = Seconds(5);
-constexpr Micros kShortQueue = Millis(100);
-constexpr Micros kLongQueue = Millis(250);
+constexpr Duration kPacePeriod = Millis(250);
+constexpr Duration kCarefulFor = Seconds(15);
+constexpr Duration kQueueStandsAfter = Seconds(5);
+constexpr Duration kRouteChangedAfter = Seconds(20);
+constexpr Duration kLinkIdleAfter = Seconds(3);
+constexpr Duration kLinkLateAfter = Seconds(1);
+constexpr Duration kBackloggedAfter = Seconds(5);
+constexpr Duration kShortQueue = Millis(100);
+constexpr Duration kLongQueue = Millis(250);
 constexpr size_t kAllowanceMin = 2 << 10;
 constexpr size_t kAllowanceFirst = 64 << 10;
 constexpr size_t kBytesAroundRow = 32;
@@ -23,13 +23,13 @@ constexpr size_t kBytesAroundRow = 32;
 
 LinkPace::LinkPace() : allowance_(kAllowanceFirst) {}
 
-bool LinkPace::Advance(Micros now) {
+bool LinkPace::Advance(Instant now) {
   if (now < period_end_) return false;
   if (now < period_end_ + kLinkIdleAfter) {
     Resize(now);
   } else {  // What was measured is out of date, and the last probe may be lost.
     allowance_ = kAllowanceFirst;
-    round_trip_ = distance_.value_or(Micros{});
+    round_trip_ = distance_.value_or(Duration());
     unanswered_since_.reset();
   }
   spent_ = 0;
@@ -39,7 +39,7 @@ bool LinkPace::Advance(Micros now) {
   return true;
 }
 
-void LinkPace::Resize(Micros now) {
+void LinkPace::Resize(Instant now) {
   if (refused_) {
     if (!refused_at_ || now > *refused_at_ + kLinkIdleAfter) refusing_since_ = now;
     refused_at_ = now;
@@ -53,9 +53,9 @@ void LinkPace::Resize(Micros now) {
 }
 
 // A link keeps its order, so earlier probes are answered or lost.
-void LinkPace::ProbeAnswered(Micros now, Micros sent_at) {
+void LinkPace::ProbeAnswered(Instant now, Instant sent_at) {
   if (!unanswered_since_ || sent_at < *unanswered_since_) return;
-  const Micros last_sent_at = period_end_ - kPacePeriod;
+  const Instant last_sent_at = period_end_ - kPacePeriod;
   unanswered_since_.reset();
   if (sent_at < last_sent_at) unanswered_since_ = std::min(last_sent_at, sent_at + kPacePeriod);
   round_trip_ = now - sent_at;
@@ -64,9 +64,9 @@ void LinkPace::ProbeAnswered(Micros now, Micros sent_at) {
 
 // A queue that stands looks like a longer route. If it passed for one, the next queue would grow on top of
 // it. So the allowance shrinks first (IsFull), and only a delay that outlasts this counts as distance.
-void LinkPace::LearnDistance(Micros now) {
-  distance_ = Earlier(distance_, round_trip_);
-  quickest_since_ = Earlier(quickest_since_, round_trip_);
+void LinkPace::LearnDistance(Instant now) {
+  distance_ = std::min(distance_.value_or(round_trip_), round_trip_);
+  quickest_since_ = std::min(quickest_since_.value_or(round_trip_), round_trip_);
   if (round_trip_ >= *distance_ + kShortQueue) {
     if (now < drained_at_ + kRouteChangedAfter) return;
     distance_ = quickest_since_;
@@ -82,20 +82,20 @@ bool LinkPace::Admits() {
 
 void LinkPace::Spend(size_t row_bytes) { spent_ += row_bytes + kBytesAroundRow; }
 
-Micros LinkPace::Lag(Micros now) const {
+Duration LinkPace::Lag(Instant now) const {
   return std::max(round_trip_, now - unanswered_since_.value_or(now));
 }
 
-Micros LinkPace::Queue(Micros now) const { return Lag(now) - distance_.value_or(Micros{}); }
+Duration LinkPace::Queue(Instant now) const { return Lag(now) - distance_.value_or(Duration()); }
 
-bool LinkPace::IsFull(Micros now) const {
+bool LinkPace::IsFull(Instant now) const {
   const bool stands = quickest_since_ && now >= drained_at_ + kQueueStandsAfter;
   return stands || Queue(now) > kLongQueue;
 }
 
-bool LinkPace::IsLate(Micros now) const { return Lag(now) > kLinkLateAfter; }
+bool LinkPace::IsLate(Instant now) const { return Lag(now) > kLinkLateAfter; }
 
-bool LinkPace::IsBacklogged(Micros now) const {
+bool LinkPace::IsBacklogged(Instant now) const {
   return refused_at_ && now <= *refused_at_ + kLinkIdleAfter &&
          *refused_at_ >= refusing_since_ + kBackloggedAfter;
 }

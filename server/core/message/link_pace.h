@@ -21,13 +21,13 @@ class LinkPace {
   LinkPace();
 
   // To be called before each use. True: a period has begun, and the caller must send a probe.
-  bool Advance(Micros now);
-  void ProbeAnswered(Micros now, Micros sent_at);
+  bool Advance(Instant now);
+  void ProbeAnswered(Instant now, Instant sent_at);
 
   // False if the allowance is used up until period_end(). One message fits into each period, however large.
   bool Admits();
   void Spend(size_t row_bytes);
-  Micros period_end() const { return period_end_; }
+  Instant period_end() const { return period_end_; }
 
   // Anti-entropy learns only from the answer how many bytes a request moves. So it spends nothing, and keeps
   // at most one allowance under way instead. While that holds it back, it asks for a larger one.
@@ -35,32 +35,32 @@ class LinkPace {
   void WantMore() { wanted_ = true; }
 
   // The last round trip, or the age of the oldest unanswered probe if that is more.
-  Micros Lag(Micros now) const;
+  Duration Lag(Instant now) const;
   // Whether the lag is over a second. Then no copy is sent that a quorum can do without.
-  bool IsLate(Micros now) const;
+  bool IsLate(Instant now) const;
   // Whether probes queue so long that the allowance shrinks.
-  bool IsFull(Micros now) const;
+  bool IsFull(Instant now) const;
   // Whether the allowance has been too small for several seconds, up to now.
-  bool IsBacklogged(Micros now) const;
+  bool IsBacklogged(Instant now) const;
 
  private:
-  void Resize(Micros now);
-  void LearnDistance(Micros now);
-  Micros Queue(Micros now) const;
+  void Resize(Instant now);
+  void LearnDistance(Instant now);
+  Duration Queue(Instant now) const;
 
   size_t allowance_;
   size_t spent_ = 0;
   bool refused_ = false;  // in this period
   bool wanted_ = false;   // in this period
-  Micros period_end_;
-  Micros careful_until_;  // The link was full lately, so the allowance grows slowly.
-  Micros refusing_since_;
-  std::optional<Micros> refused_at_;
-  std::optional<Micros> unanswered_since_;
-  Micros round_trip_;
-  std::optional<Micros> distance_;        // The quickest round trip. Anything above it is a queue.
-  Micros drained_at_;                     // A probe last met a short queue.
-  std::optional<Micros> quickest_since_;  // of the probes after that one
+  Instant period_end_;
+  Instant careful_until_;  // The link was full lately, so the allowance grows slowly.
+  Instant refusing_since_;
+  std::optional<Instant> refused_at_;
+  std::optional<Instant> unanswered_since_;
+  Duration round_trip_ = {};
+  std::optional<Duration> distance_;        // The quickest round trip. Anything above it is a queue.
+  Instant drained_at_;                      // A probe last met a short queue.
+  std::optional<Duration> quickest_since_;  // of the probes after that one
 };
 
 }  // namespace gyre

@@ -23,46 +23,46 @@ namespace gyre {
 
 class Links {
  public:
-  static constexpr Micros kProbeEvery = Millis(500);
+  static constexpr Duration kProbeEvery = Millis(500);
   // A peer may answer nothing at all. After so long a request counts as lost without a proof.
-  static constexpr Micros kSilenceMax = Seconds(120);
+  static constexpr Duration kSilenceMax = Seconds(120);
   static constexpr size_t kWindowMin = 32 << 10;
   static constexpr size_t kWindowFirst = 512 << 10;
   static constexpr size_t kWindowMax = 4 << 20;
 
   // Whether an unanswered request that went to `node` at `sent_at` is lost. If that is not known yet, it
   // probes the link, and the caller must ask again after kProbeEvery.
-  bool IsLost(Micros now, NodeId node, Micros sent_at, Outbox& out);
+  bool IsLost(Instant now, NodeId node, Instant sent_at, Outbox& out);
   // Whether the operation of a CompareSumsReply is a probe.
   static bool IsProbe(OpId op) { return KindOf(op) == OpKind::kHandoff; }
-  void ProbeAnswered(Micros now, NodeId node, OpId op);
+  void ProbeAnswered(Instant now, NodeId node, OpId op);
 
   // The bytes of rows that one job may have under way with `node`. It may always have one message.
   size_t Window(NodeId node) const;
   // `node` has answered for so many bytes. The window doubles in each round trip while answers are quick, and
   // halves while they are late.
-  void Answered(NodeId node, size_t bytes, Micros took);
+  void Answered(NodeId node, size_t bytes, Duration took);
 
   // For a node of another region. It probes the link if that is due. Valid until the link breaks.
-  LinkPace& PaceOf(Micros now, NodeId node, Outbox& out);
+  LinkPace& PaceOf(Instant now, NodeId node, Outbox& out);
   // As LinkPace::IsBacklogged. Never true within a region.
-  bool IsBacklogged(Micros now, NodeId node) const;
+  bool IsBacklogged(Instant now, NodeId node) const;
 
   void Broken(NodeId node) { links_.erase(node); }
 
  private:
-  static constexpr Micros kTimeToWork = Millis(900);
-  static constexpr Micros kLate = Seconds(1);
+  static constexpr Duration kTimeToWork = Millis(900);
+  static constexpr Duration kLate = Seconds(1);
 
   struct Probe {
-    Micros sent_at;
-    Micros answered_at;
+    Instant sent_at;
+    Instant answered_at;
   };
   struct Link {
     size_t window = kWindowFirst;
-    Micros next_probe_at;
+    Instant next_probe_at;
     std::optional<Probe> first;
-    Micros drained_before;  // Each earlier request is answered or lost.
+    Instant drained_before;  // Each earlier request is answered or lost.
     std::optional<LinkPace> pace;
   };
 

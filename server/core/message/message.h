@@ -57,7 +57,7 @@ inline constexpr absl::StatusCode kWrongLayout = absl::StatusCode::kAborted;
 namespace peer {
 struct Forward {
   Call call;
-  Micros timeout;
+  Duration timeout = {};
 };
 struct ForwardReply {
   CallResult result;
@@ -86,7 +86,7 @@ struct Attempt {
 struct StoreRow {
   std::string row_key;
   RecordBytes record;
-  uint64_t cut = 0;          // the stable cut under which the record was read
+  Timestamp cut;             // the stable cut under which the record was read
   NodeId hint_for;           // if set, the receiver stores the record as a hint for that node
   bool repair = false;       // no client waits for it; a row, but no hint, may use the space kept for repair
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
@@ -97,7 +97,7 @@ struct StoreRow {
 };
 struct StorePage {
   std::vector<Row> rows;  // at least one, ascending
-  uint64_t cut = 0;
+  Timestamp cut;
 };
 struct StoreReply {
   // OUT_OF_RANGE: it was read below the receiver's cut of all, and may hold a deleted value (merge_policy.h).
@@ -119,7 +119,7 @@ struct FetchRow {
 struct FetchReply {
   absl::StatusCode code = absl::StatusCode::kOk;
   RecordBytes record;  // nullptr: no row
-  uint64_t cut = 0;    // the stable cut under which it was read
+  Timestamp cut;       // the stable cut under which it was read
   // With a write id (replica/recent_writes.h):
   bool replaced = false;   // the sender has stored that put, and holds its value no more
   uint64_t memory_ms = 0;  // How far back the sender knows all writes. At least 1.
@@ -142,7 +142,7 @@ struct FetchPage {
   bool reverse = false;       // the last rows instead of the first; in the reply they ascend all the same
   bool without_values = false;
   // Set: rows without a higher counter are left out, except one that ends the page when many were. Not sent.
-  uint64_t newer_than = 0;
+  Timestamp newer_than;
   bool tells_contested = false;
   // Rows whose key lacks this prefix are left out. If many were, one ends the page, with an empty record.
   std::string key_prefix = {};
@@ -157,7 +157,7 @@ struct FetchPageReply {
   std::vector<Row> rows;
   bool complete = false;                 // there is nothing more before `end`
   bool skipped = false;                  // something was passed over that cannot be read
-  uint64_t cut = 0;                      // the stable cut under which it was read
+  Timestamp cut;                         // the stable cut under which it was read
   std::vector<uint32_t> contested = {};  // places in `rows`, ascending; see RegisterAcceptor::Contested
   bool expects_hints = false;            // as in FetchReply
 };
@@ -188,14 +188,14 @@ struct CompareSumsReply {
 struct RowDigest {
   std::string row_key;
   RowHash hash;
-  uint64_t newest = 0;  // the highest counter of its vector
+  Timestamp newest;  // the highest counter of its vector
 };
 struct CompareRows {
   std::string after;            // row key, exclusive
   std::string end;              // row key, exclusive
   std::vector<RowDigest> rows;  // all that the sender has in between
   bool give_only = false;       // it will drop them: only what the receiver lacks travels
-  uint64_t newer_than = 0;      // as in FetchPage, for both sides
+  Timestamp newer_than;         // as in FetchPage, for both sides
   bool quick = false;           // See quick_comparisons.h.
 };
 struct CompareRowsReply {
@@ -203,26 +203,26 @@ struct CompareRowsReply {
   std::string covered_to;                         // row key, exclusive
   std::vector<std::string> wanted;                // row keys of the sender's rows that the receiver lacks
   std::vector<Row> rows;                          // of the receiver, that the sender lacks
-  uint64_t cut = 0;                               // the stable cut under which these were read
+  Timestamp cut;                                  // the stable cut under which these were read
 };
 
 // A member's progress in the stages of the stable cut (stable_cut.h). Each number is a timestamp, and stays
 // true once it was reported, except for the cut of a node that loses its store.
 struct CutReport {
-  uint64_t ready = 0;
-  uint64_t confirmed = 0;
-  uint64_t exchanged = 0;
-  uint64_t cut = 0;
-  uint64_t gc_watermark = 0;  // The sender knows that all members have held this cut.
-  bool incomplete = false;    // The sender is refilling, or has pending ranges. Its `cut` is then 0.
-  uint64_t kept_cut = 0;      // While the sender has pending ranges, it holds this cut for the other ranges.
+  Timestamp ready;
+  Timestamp confirmed;
+  Timestamp exchanged;
+  Timestamp cut;
+  Timestamp gc_watermark;   // The sender knows that all members have held this cut.
+  bool incomplete = false;  // The sender is refilling, or has pending ranges. Its `cut` is then 0.
+  Timestamp kept_cut;       // While the sender has pending ranges, it holds this cut for the other ranges.
 };
 // A reading of the sender's clocks (heartbeat/peer_clocks.h). A field that is zero is absent.
 struct ClockSample {
   uint64_t wall_ms = 0;
-  Micros steady = {};
-  Micros echo = {};    // The receiver's last `steady`, plus the time since the sender received it.
-  uint64_t ahead = 0;  // The highest timestamp that the sender knows of, if that lies in the future.
+  Instant steady = {};
+  Instant echo = {};  // The receiver's last `steady`, plus the time since the sender received it.
+  Timestamp ahead;    // The highest timestamp that the sender knows of, if that lies in the future.
   // The bounds of the time that the sender has checked, at the moment of `wall_ms`.
   uint64_t checked_least_ms = 0;
   uint64_t checked_most_ms = 0;
@@ -242,7 +242,7 @@ struct Condition {
     kStalled,         // It has finished no write for a second.
   };
   Disk disk = Disk::kWorking;
-  Micros round_trip = {};  // The median to the other members of its region. Zero if it is unknown.
+  Duration round_trip = {};  // The median to the other members of its region. Zero if it is unknown.
   bool operator==(const Condition&) const = default;
 };
 // The first message on each link, and then a regular one. Its name on the wire is CutState.
@@ -255,28 +255,48 @@ struct Heartbeat {
 
 // The part of the space budget that a round needs.
 enum class Room : uint8_t { kDeletes = 1, kPuts = 2 };
-// A question of Paxos (consensus/register_acceptor.h). With a ballot it is a prepare, and with a record an
-// accept. With both and a token, it is the offer of a short round. Otherwise it is a read.
-struct Propose {
-  bool is_read() const { return ballot == 0 && record == nullptr; }
-  bool is_offer() const { return token != 0; }
-  bool is_accept() const { return record != nullptr && !is_offer(); }
-
-  std::string row_key;
-  uint64_t ballot = 0;
-  uint64_t known = 0;  // the sender has the row of this ballot
+// The requests of Paxos (consensus/register_acceptor.h). The Vote omits the row if its ballot is `known`.
+struct Read {
+  Timestamp known;
+};
+struct Prepare {
+  Timestamp ballot;
+  Timestamp known;
+  Room room = Room::kPuts;
+};
+struct Accept {
+  RecordBytes record;  // It contains its ballot.
+  Room room = Room::kPuts;
+};
+// A prepare and an accept in one (consensus/short_round.h).
+struct Offer {
+  Timestamp ballot;
+  Timestamp base;  // The ballot of the row that `record` builds on.
   RecordBytes record;
   Room room = Room::kPuts;
-  // Only for an offer, whose base is `known` (consensus/short_round.h).
   uint64_t token = 0;
-  uint64_t cut = 0;
+  Timestamp cut;
   bool has_waited = false;  // The receiver has seen this very message before. It is never sent.
+};
+// One of these requests, about one key.
+struct Propose {
+  using Request = std::variant<Read, Prepare, Accept, Offer>;
+
+  // Of the row that an accept or an offer carries; otherwise 0.
+  size_t record_bytes() const {
+    if (const auto* const accept = std::get_if<Accept>(&request)) return accept->record->size();
+    const auto* const offer = std::get_if<Offer>(&request);
+    return offer == nullptr ? 0 : offer->record->size();
+  }
+
+  std::string row_key;
+  Request request;
 };
 enum class VoteResult : uint8_t {
   kGranted,
   kOutbid,       // The voter has promised or accepted a higher ballot.
   kAbstains,     // It has no vote at present (movement/voter_recovery.h).
-  kNoRoom,       // Its disk lacks Propose::room.
+  kNoRoom,       // Its disk lacks the Room of the request.
   kOtherLayout,  // As kWrongLayout.
   kBusy,         // A queue of the voter is full, as its send queue during a burst of large rows.
   kFailed,
@@ -290,17 +310,17 @@ struct Vote {
   }
 
   VoteResult result = VoteResult::kGranted;
-  uint64_t ballot = 0;  // of its row, 0: none; with kOutbid, what the next has to exceed
+  Timestamp ballot;     // of its row, 0: none; with kOutbid, what the next has to exceed
   RecordBytes record;   // unless it is known
-  uint64_t cut = 0;     // nothing above this was collected
+  Timestamp cut;        // nothing above this was collected
   bool counts = false;  // of a read: it is as good as accepted
   absl::StatusCode error = absl::StatusCode::kUnknown;  // with kFailed
   std::string refused_offer = {};  // The row key, if this refuses an offer. The voter then lacks that row.
 };
 // What a node says of its vote (movement/voter_recovery.h).
 struct Reach {
-  uint64_t reach = 0;   // no promise of it is above this
-  uint64_t of_you = 0;  // the highest that it heard of the receiver
+  Timestamp reach;   // no promise of it is above this
+  Timestamp of_you;  // the highest that it heard of the receiver
   bool votes = false;
   OpId asks = 0;       // set: it catches up
   OpId answers = 0;    // it says this after that question of the receiver
@@ -338,7 +358,7 @@ struct RowCommit {
   bool more = false;  // for the answer: `after` is more than the asker sent
   RowCause cause = RowCause::kMerged;
   RowEntry* row = nullptr;  // in the row table, where it stays until then
-  Micros since;             // when this node was asked; zero: not to be told when it took long
+  Instant since;            // when this node was asked; zero: not to be told when it took long
   uint64_t charge = 0;      // its part of Replica::bytes_on_the_way
   // For the StoreRow of a client's write.
   bool refilling = false;      // as in StoreReply
@@ -350,8 +370,8 @@ struct RowCommit {
 struct ClientCall {
   Ticket ticket;
   Call call;
-  Micros deadline;
-  Micros arrived = {};
+  Instant deadline;
+  Instant arrived = {};
 };
 // The client of this ChangesCall has left. If the call still waits, it is answered with CANCELLED.
 struct PollCancelled {
@@ -361,7 +381,7 @@ struct FromPeer {
   NodeId from;
   LayoutMark layout;
   Message message;
-  Micros arrived = {};  // zero: nobody knows
+  Instant arrived = {};  // zero: nobody knows
 };
 // So many messages of a peer that are plain confirmations: the most common of all, at eight bytes each.
 struct Confirmations {
@@ -383,10 +403,10 @@ struct PageRequest {
   Use use = Use::kFetch;
   peer::FetchPage page;
   peer::CompareRows asked;  // for kCompare: what the peer said of its rows
-  Micros arrived = {};      // as of FromPeer
+  Instant arrived = {};     // as of FromPeer
   // How things stood when it was asked for, which is before its rows were read (Replica::ReadPage).
   LayoutMark layout = {};
-  uint64_t cut = 0;
+  Timestamp cut;
   uint64_t state_version = 0;
   bool expects_hints = false;
 
@@ -461,7 +481,7 @@ struct Drain {};
 // Without a ticket it is dropped when too many wait.
 struct RepairNow {
   std::optional<Ticket> ticket;
-  Micros deadline;
+  Instant deadline;
   std::optional<TokenRange> range;
 };
 // A write of this node's own that waited for its row.
@@ -472,7 +492,7 @@ struct ResumeWrite {
 // Answered OK when all hints of now are delivered and all members are up, or at the deadline.
 struct AwaitHints {
   Ticket ticket;
-  Micros deadline;
+  Instant deadline;
 };
 // A hint that is being delivered, and waited for a row.
 struct ResumeHint {
@@ -519,7 +539,7 @@ struct Outbox {
     // What the call was, for who counts them; nullopt: an operator or a watcher waited for something.
     std::optional<Operation> operation = {};
     std::optional<ReplicaCount::How> quorum = {};  // as it asked; nullopt: what the keyspace says
-    Micros arrived = {};
+    Instant arrived = {};
     uint32_t keyspace = 0;  // 0: it named none that there is
   };
   std::vector<Send> sends;              // may leave before the commits are durable

@@ -21,7 +21,7 @@ struct NodeLimits {
       256 << 20;  // held for others; beyond, new hints are refused and anti-entropy does their work
   size_t watch_bytes = 32 << 20;  // of all lists of changed keys
   uint64_t drift_ms = 500;
-  Micros slow;  // what takes longer is told in Outbox::slow; zero: nothing is
+  Duration slow = {};  // what takes longer is told in Outbox::slow; zero: nothing is
 };
 
 }  // namespace gyre

@@ -27,7 +27,7 @@ struct SlowCall {
   NodeId forwarded_to;                 // set: this node forwarded it
   std::string keyspace;                // name; empty: the default one
   std::string key;                     // of a scan: the prefix
-  Micros took;
+  Duration took = {};
   absl::StatusCode code = absl::StatusCode::kOk;
   // The log shows this instead of `key`. Unset for an unknown keyspace, and for a scan of no partition.
   std::optional<Token> token = {};
@@ -39,7 +39,7 @@ struct SlowRow {
   RequestId request;
   Work work = Work::kFetch;
   std::string row_key;  // of a page: after which it begins
-  Micros took;
+  Duration took = {};
   absl::StatusCode code = absl::StatusCode::kOk;
 };
 

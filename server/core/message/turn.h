@@ -42,7 +42,7 @@ struct Turn {
   // REQUIRES: IsFar(node).
   LinkPace& PaceOf(NodeId node) const { return links.PaceOf(now.steady, node, out); }
   // As Links::IsLost. Background work sends a request again only after this.
-  bool IsLost(NodeId node, Micros sent_at) const {
+  bool IsLost(NodeId node, Instant sent_at) const {
     return node == self || !Up(node) || links.IsLost(now.steady, node, sent_at, out);
   }
   void Send(NodeId to, OpId op, auto body) const { out.sends.emplace_back(to, op, std::move(body)); }

@@ -8,8 +8,8 @@ namespace gyre {
 // Not thread-safe.
 class ErasePace {
  public:
-  static constexpr Micros kDiskPause = Millis(50);
-  static constexpr Micros kRetryAfter = Seconds(1);
+  static constexpr Duration kDiskPause = Millis(50);
+  static constexpr Duration kRetryAfter = Seconds(1);
 
   // Whether the next step may run now. If only the disk is in the way, the step is postponed.
   bool MayStep(const Turn& turn, const Replica& replica) {
@@ -18,18 +18,18 @@ class ErasePace {
     Pause(turn, kDiskPause);
     return false;
   }
-  void Pause(const Turn& turn, Micros time) { next_at_ = turn.now.steady + time; }
+  void Pause(const Turn& turn, Duration time) { next_at_ = turn.now.steady + time; }
   void OnFailure(const Turn& turn) {
     ++failures_;
     Pause(turn, kRetryAfter);
   }
   void ForgetFailures() { failures_ = 0; }
 
-  Micros next_at() const { return next_at_; }
+  Instant next_at() const { return next_at_; }
   uint64_t failures() const { return failures_; }
 
  private:
-  Micros next_at_;
+  Instant next_at_;
   uint64_t failures_ = 0;
 };
 

@@ -20,7 +20,7 @@ void PartingRanges::Tick(const Turn& turn) {
   if (!parting_.empty() && turn.now.steady >= look_at_) Look(turn);
 }
 
-std::optional<Micros> PartingRanges::next_deadline() const {
+std::optional<Instant> PartingRanges::next_deadline() const {
   return checked_ ? std::nullopt : std::optional(look_at_);
 }
 

@@ -29,13 +29,13 @@ class PartingRanges final : public BackgroundJob {
 
   void OnLayoutsChanged(const Turn& turn) override;
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   // Whether this node may announce its sync.
   bool checked() const { return checked_; }
 
  private:
-  static constexpr Micros kLookEvery = Millis(250);
-  static constexpr Micros kLinksComeUp = Seconds(10);
+  static constexpr Duration kLookEvery = Millis(250);
+  static constexpr Duration kLinksComeUp = Seconds(10);
 
   // A range of the old layout whose replicas change, in all or a part of it.
   struct Range {
@@ -56,9 +56,9 @@ class PartingRanges final : public BackgroundJob {
 
   const RefillProgress& refill_;
   std::shared_ptr<const View> planned_by_;
-  Micros planned_at_;
+  Instant planned_at_;
   std::vector<Alike> parting_;  // Empty unless the store refills, and reads go by the old layout.
-  Micros look_at_;
+  Instant look_at_;
   bool checked_ = true;
 };
 

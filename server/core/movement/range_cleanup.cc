@@ -56,7 +56,7 @@ void RangeCleanup::Tick(const Turn& turn) {
   eraser_.ReadNextPage(turn);
 }
 
-std::optional<Micros> RangeCleanup::next_deadline() const {
+std::optional<Instant> RangeCleanup::next_deadline() const {
   return done() || awaits_answer() ? std::nullopt : std::optional(pace_.next_at());
 }
 
@@ -101,7 +101,7 @@ void RangeCleanup::OnScanned(const Turn& turn, const peer::FetchPageReply& page)
   assert(stage_ == Stage::kScanning);
   scan_op_ = 0;
   if (page.code != absl::StatusCode::kOk) return pace_.OnFailure(turn);
-  pace_.Pause(turn, Micros{});
+  pace_.Pause(turn, Duration());
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(keyspaces_.back());
   if (page.rows.empty() || keyspace == nullptr) return NextKeyspace();
   RowKeyParts parts;
@@ -144,7 +144,7 @@ void RangeCleanup::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome)
   }
   range_->unconfirmed.erase(node);
   range_->confirmed.insert(node);
-  if (range_->unconfirmed.empty()) pace_.Pause(turn, Micros{});
+  if (range_->unconfirmed.empty()) pace_.Pause(turn, Duration());
 }
 
 void RangeCleanup::BeginErasing(const Turn& turn) {

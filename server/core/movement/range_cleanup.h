@@ -38,7 +38,7 @@ class RangeCleanup final : public BackgroundJob {
       : replica_(replica), exchange_(exchange), ids_(router.Register(*this, OpKind::kMovement)) {}
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   // Starts over, or stops if a rebalance has begun.
   void OnReplicasChanged(const Turn& turn) override;
   void OnPeerLost(const Turn& turn, NodeId node) override;
@@ -54,7 +54,7 @@ class RangeCleanup final : public BackgroundJob {
 
  private:
   static constexpr uint64_t kFailuresMax = 20;
-  static constexpr Micros kGrace = Seconds(3);
+  static constexpr Duration kGrace = Seconds(3);
 
   //   kIdle ◀──▶ kScanning ◀──▶ kOffering ◀──▶ kErasing
   //                  ▲                            │

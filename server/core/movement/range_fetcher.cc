@@ -89,8 +89,8 @@ void RangeFetcher::Advance(const Turn& turn) {
   for (auto& [task, run] : runs_) Advance(turn, tasks_[task], run);
 }
 
-std::optional<Micros> RangeFetcher::next_deadline() const {
-  std::optional<Micros> next;
+std::optional<Instant> RangeFetcher::next_deadline() const {
+  std::optional<Instant> next;
   for (const auto& [task, run] : runs_) {
     if (run.comparisons.empty())
       next = Earlier(next, run.stream == 0 ? run.next_at : streams_.next_ask(run.stream));
@@ -233,7 +233,7 @@ bool RangeFetcher::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome)
     MoveTask& task = tasks_[index];
     if (outcome.ok) task.progress.compared.push_back(comparison.mapped());
     if (!outcome.ok && comparison.mapped() == task.leaver) run.bad_giver = task.leaver;
-    if (run.comparisons.empty()) run.next_at = outcome.ok ? Micros{} : turn.now.steady + kRetryAfter;
+    if (run.comparisons.empty()) run.next_at = outcome.ok ? Instant() : turn.now.steady + kRetryAfter;
     return outcome.ok;
   }
   return false;

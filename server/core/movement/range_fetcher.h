@@ -41,7 +41,7 @@ class RangeFetcher {
 
   // Sends the requests that are due.
   void Advance(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  std::optional<Instant> next_deadline() const;
   // These return true if the progress of a task has changed.
   bool OnStreamNews(const Turn& turn, const Streams::News& news);
   bool OnRepairEnded(const Turn& turn, const RepairOutcome& outcome);
@@ -56,16 +56,16 @@ class RangeFetcher {
   bool is_stalled() const;
 
  private:
-  static constexpr Micros kSourcePatience = Seconds(30);  // A source that is down may return.
-  static constexpr Micros kRetryAfter = Millis(500);
+  static constexpr Duration kSourcePatience = Seconds(30);  // A source that is down may return.
+  static constexpr Duration kRetryAfter = Millis(500);
 
   // A task under way.
   struct Run {
     Streams::Id stream = 0;  // Or 0.
     std::map<OpId, NodeId> comparisons;
-    Micros next_at;  // For the next stream or comparisons.
+    Instant next_at;  // For the next stream or comparisons.
     bool waits_for_replica = false;
-    std::optional<Micros> source_lost_at;
+    std::optional<Instant> source_lost_at;
     NodeId bad_giver;  // It is refilling, or cannot read some rows.
   };
 

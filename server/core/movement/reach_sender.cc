@@ -9,16 +9,16 @@
 
 namespace gyre {
 
-bool ReachSender::TakeTurn(Micros now) {
+bool ReachSender::TakeTurn(Instant now) {
   // After a long rest it is due at once, or a copy of the disk from any time of it would pass for the newest.
-  const bool has_leapt = right_.durable().reach > neighbours_reach_ + CounterOfMillis(1500);
+  const bool has_leapt = right_.durable().reach > neighbours_reach_.PlusMillis(1500);
   if (now < next_at_ && !has_leapt) return false;
   next_at_ = now + kEvery;
   return true;
 }
 
 void ReachSender::SendToSome(const Turn& turn, OpId question, const std::set<NodeId>& neighbours) {
-  const uint64_t reach = right_.durable().reach;
+  const Timestamp reach = right_.durable().reach;
   const bool to_neighbours = std::exchange(neighbours_reach_, reach) != reach;
   const bool to_all = turn.now.steady >= members_at_ && std::exchange(members_reach_, reach) != reach;
   if (to_all && IsLarge(turn.view()->layout)) members_at_ = turn.now.steady + kAllMembersEvery;
@@ -37,7 +37,7 @@ void ReachSender::SendTo(const Turn& turn, NodeId node, OpId question) {
   const auto heard = durable.heard.find(node.value);
   turn.Send(node, 0,
             peer::Reach{.reach = durable.reach,
-                        .of_you = heard == durable.heard.end() ? 0 : heard->second,
+                        .of_you = heard == durable.heard.end() ? Timestamp() : heard->second,
                         .votes = right_.CanVoteEverywhere(),
                         .asks = question,
                         .answers = askers_[node].question,

@@ -1,7 +1,7 @@
 // Tells the members whether this node votes, and its *reach*: a ballot that none of its promises exceeds.
 //
 // Peers keep the highest reach that they have heard. It shows a node that its disk is an older copy, and
-// gives a node that has lost its store a floor for its promises. The same message carries the questions and
+// gives a node that has lost its store its blanket promise. The same message carries the questions and
 // answers of voter_recovery.h, and the token of consensus/short_round.h.
 //
 // Each receiver writes a new reach to its disk, and under load there is one every second. So in a large
@@ -22,7 +22,7 @@ class ReachSender {
   explicit ReachSender(RegisterAcceptor& acceptor) : right_(acceptor.right()), tokens_(acceptor.tokens()) {}
 
   // Returns true about once a second, when SendToSome is due.
-  bool TakeTurn(Micros now);
+  bool TakeTurn(Instant now);
   // Sends to the members that need a new reach, have asked, or must hear the question.
   void SendToSome(const Turn& turn, OpId question, const std::set<NodeId>& neighbours);
   void SendTo(const Turn& turn, NodeId node, OpId question);
@@ -36,8 +36,8 @@ class ReachSender {
   }
 
  private:
-  static constexpr Micros kEvery = Seconds(1);
-  static constexpr Micros kAllMembersEvery = Seconds(10);
+  static constexpr Duration kEvery = Seconds(1);
+  static constexpr Duration kAllMembersEvery = Seconds(10);
 
   struct Asker {
     OpId question = 0;
@@ -47,10 +47,10 @@ class ReachSender {
   const VotingRight& right_;
   ShortRoundTokens& tokens_;
   std::map<NodeId, Asker> askers_;
-  uint64_t neighbours_reach_ = 0;  // As last sent to them.
-  uint64_t members_reach_ = 0;
-  Micros next_at_;
-  Micros members_at_;
+  Timestamp neighbours_reach_;  // As last sent to them.
+  Timestamp members_reach_;
+  Instant next_at_;
+  Instant members_at_;
 };
 
 }  // namespace gyre

@@ -71,7 +71,7 @@ void Rebalance::Tick(const Turn& turn) {
   EndFinishedTasks(turn);
 }
 
-std::optional<Micros> Rebalance::next_deadline() const {
+std::optional<Instant> Rebalance::next_deadline() const {
   if (MayErase()) return pace_.next_at();
   return MayFetch() ? fetcher_.next_deadline() : std::nullopt;
 }
@@ -102,7 +102,7 @@ void Rebalance::BeginClearing(const Turn& turn) {
   for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces)
     all.push_back(SpansOf(keyspace.id, kWholeRing).front());
   eraser_.Start(orphans_.CutOutOf(turn.layouts.Joins(turn.self) ? all : IncomingSpans()));
-  pace_.Pause(turn, Micros{});
+  pace_.Pause(turn, Duration());
 }
 
 void Rebalance::OnCommitted(const Turn& turn, bool ok) {
@@ -218,7 +218,7 @@ void Rebalance::SaveSoon(const Turn& turn) {
 
 void Rebalance::Save(const Turn& turn) {
   has_unsaved_progress_ = false;
-  save_at_ = turn.now.steady + Micros{kSavePausePerTask.value * static_cast<int64_t>(tasks().size())};
+  save_at_ = turn.now.steady + kSavePausePerTask * static_cast<int64_t>(tasks().size());
   NoteProgress(turn);
   turn.out.moves = EncodeMoveState(saved_);
   if (const Orphans* const orphans = replica_.row_cuts().orphans())

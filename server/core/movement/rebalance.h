@@ -36,7 +36,7 @@ class Rebalance final : public BackgroundJob {
   Rebalance(Replica& replica, Exchange& exchange, Streams& streams, RequestRouter& router, MoveState saved);
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   void OnReplicasChanged(const Turn& turn) override;
   void OnLayoutsChanged(const Turn& turn) override;
   void OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) override {
@@ -59,7 +59,7 @@ class Rebalance final : public BackgroundJob {
   const MoveControl& control() const { return saved_.control; }
 
  private:
-  static constexpr Micros kSavePausePerTask = {50};
+  static constexpr Duration kSavePausePerTask{50};
 
   // The stages follow each other in this order. A restart or a new rebalance begins at kChecking, or at the
   // stage that was saved. A keyspace that is created meanwhile can lead back to kFetching.
@@ -106,10 +106,10 @@ class Rebalance final : public BackgroundJob {
   RangeFetcher fetcher_;
   ErasePace pace_;
   SpanEraser eraser_;
-  KeySpans orphans_;                       // Among the incoming ranges.
-  std::optional<uint64_t> orphans_until_;  // Orphans::until_cut, once they are adopted.
-  MoveState saved_;                        // As last handed to the disk, or about to be.
-  Micros save_at_;                         // Progress is not saved before.
+  KeySpans orphans_;                        // Among the incoming ranges.
+  std::optional<Timestamp> orphans_until_;  // Orphans::until_cut, once they are adopted.
+  MoveState saved_;                         // As last handed to the disk, or about to be.
+  Instant save_at_;                         // Progress is not saved before.
   bool has_unsaved_progress_ = false;
   // Of the newest layout.
   uint64_t epoch_ = 0;

@@ -11,7 +11,7 @@ void Refill::OnLayoutsChanged(const Turn& turn) {
   if (!state_ || view_ == turn.reads()) return;
   const std::shared_ptr<const View> before = std::exchange(view_, turn.reads());
   failed_.clear();
-  look_at_ = Micros{};
+  look_at_ = Instant();
   // A node that has lost its store asks for a layout that changes nothing. The pages under way stay valid.
   if (before != nullptr && PlaceAlike(before->layout, view_->layout)) return;
   for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
@@ -71,10 +71,10 @@ NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
            replica_.watermarks().CutOfPeer(node) >= replica_.cuts().forgotten;
   };
   if (const NodeId near = FirstSourceWith(turn, index, is_near_and_current)) return near;
-  uint64_t highest = 0;
+  Timestamp highest;
   for (const NodeId node : tasks_[index].before) {
     if (!turn.layouts.GaveUp(node))
-      highest = std::max(highest, replica_.watermarks().CutOfPeer(node).value_or(0));
+      highest = std::max(highest, replica_.watermarks().CutOfPeer(node).value_or(Timestamp()));
   }
   return FirstSourceWith(turn, index,
                          [&](NodeId node) { return replica_.watermarks().CutOfPeer(node) == highest; });
@@ -110,7 +110,7 @@ void Refill::AdvanceAll(const Turn& turn) {
       ++run;
     } else {
       run = runs_.erase(run);
-      look_at_ = Micros{};
+      look_at_ = Instant();
     }
   }
 }
@@ -125,12 +125,12 @@ bool Refill::Advance(const Turn& turn, size_t index, Run& run) {
   if (run.stream == 0 && turn.now.steady >= run.next_at) {
     run.stream = streams_.Begin(source, std::max(task.span.begin, task.progress.after), task.span.end);
   }
-  streams_.AskMore(turn, run.stream, /*cut=*/0);
+  streams_.AskMore(turn, run.stream, /*cut=*/Timestamp());
   return true;
 }
 
-std::optional<Micros> Refill::next_deadline() const {
-  std::optional<Micros> next = look_at_;
+std::optional<Instant> Refill::next_deadline() const {
+  std::optional<Instant> next = look_at_;
   for (const auto& [task, run] : runs_)
     next = Earlier(next, run.stream == 0 ? run.next_at : streams_.next_ask(run.stream));
   return next;
@@ -145,7 +145,7 @@ void Refill::StreamMoved(const Turn& turn, const Streams::News& news) {
   Run& run = found->second;
   if (news.failed()) {
     run.stream = 0;
-    run.next_at = turn.now.steady + (news.kind == Kind::kFailed ? kRetryAfter : Micros{});
+    run.next_at = turn.now.steady + (news.kind == Kind::kFailed ? kRetryAfter : Duration());
     if (news.kind == Kind::kNoRoom) return;
     if (news.kind == Kind::kFailed && ++run.failures < kFailuresMax) return;
     run.failures = 0;
@@ -160,7 +160,7 @@ void Refill::StreamMoved(const Turn& turn, const Streams::News& news) {
     task.progress.done = true;
     runs_.erase(found);
     failed_.clear();  // what held a source up may have passed
-    look_at_ = Micros{};
+    look_at_ = Instant();
   }
   Persist(turn);
 }
@@ -168,7 +168,7 @@ void Refill::StreamMoved(const Turn& turn, const Streams::News& news) {
 // All places are written each time, so the more there are, the less often.
 void Refill::Persist(const Turn& turn) {
   if (turn.now.steady < persist_at_) return;
-  persist_at_ = turn.now.steady + Micros{50 * static_cast<int64_t>(tasks_.size())};
+  persist_at_ = turn.now.steady + Duration(50 * static_cast<int64_t>(tasks_.size()));
   state_->progress.clear();
   for (const MoveTask& task : tasks_) {
     if (!task.progress.after.empty()) state_->progress.push_back(task.progress);

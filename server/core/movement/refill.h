@@ -32,7 +32,7 @@ class Refill final : public BackgroundJob {
 
   void OnLayoutsChanged(const Turn& turn) override;
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   void StreamMoved(const Turn& turn, const Streams::News& news);
 
   // Rows are on their way. It waits for this node's disk, but never for a replica that is down.
@@ -45,13 +45,13 @@ class Refill final : public BackgroundJob {
   static constexpr int kPieceBits = 61;  // of tokens: one range around the whole ring makes eight pieces
   static constexpr int kFailuresMax =
       4;  // in a row; then the source is not asked for that piece until another is done
-  static constexpr Micros kRetryAfter = Millis(500);
-  static constexpr Micros kLookEvery = Millis(100);  // for a source that has come up
+  static constexpr Duration kRetryAfter = Millis(500);
+  static constexpr Duration kLookEvery = Millis(100);  // for a source that has come up
 
   // A task under way.
   struct Run {
     Streams::Id stream = 0;  // 0: it is begun at `next_at`
-    Micros next_at;
+    Instant next_at;
     int failures = 0;
   };
 
@@ -71,8 +71,8 @@ class Refill final : public BackgroundJob {
   std::vector<MoveTask> tasks_;
   std::map<size_t, Run> runs_;                  // by task
   std::set<std::pair<size_t, NodeId>> failed_;  // a task, and a source that is not asked for it any more
-  Micros persist_at_;
-  std::optional<Micros> look_at_;  // for tasks to begin; nullopt: there is none, or no room for one
+  Instant persist_at_;
+  std::optional<Instant> look_at_;  // for tasks to begin; nullopt: there is none, or no room for one
 };
 
 }  // namespace gyre

@@ -42,7 +42,7 @@ void SpanEraser::OnPageRead(const Turn& turn, OpId op, const peer::FetchPageRepl
   if (page.code != absl::StatusCode::kOk) return pace_.OnFailure(turn);
   if (page.rows.empty() && page.complete && erased_to_.empty()) {
     spans_.pop_back();
-    return pace_.Pause(turn, Micros{});
+    return pace_.Pause(turn, Duration());
   }
   erased_to_ = page.complete || page.rows.empty() ? std::string() : page.rows.back().row_key;
   for (const Row& row : page.rows) {

@@ -47,7 +47,7 @@ class SpanEraser {
 
  private:
   static constexpr uint32_t kPageRows = 256;
-  static constexpr Micros kPagesApart = Millis(5);
+  static constexpr Duration kPagesApart = Millis(5);
 
   const RowCause cause_;
   Replica& replica_;

@@ -44,7 +44,7 @@ void Streams::Fail(Id id, News::Kind kind) {
   streams_.erase(id);
 }
 
-std::optional<Micros> Streams::next_ask(Id id) const {
+std::optional<Instant> Streams::next_ask(Id id) const {
   const auto found = streams_.find(id);
   if (found == streams_.end() || found->second.asked || found->second.asked_all) return std::nullopt;
   const NodeId source = found->second.source;
@@ -60,8 +60,8 @@ std::optional<Micros> Streams::next_ask(Id id) const {
   return pace_.next_at();
 }
 
-void Streams::AskMore(const Turn& turn, Id id, uint64_t cut) {
-  const std::optional<Micros> due = next_ask(id);
+void Streams::AskMore(const Turn& turn, Id id, Timestamp cut) {
+  const std::optional<Instant> due = next_ask(id);
   if (!due || turn.now.steady < *due) return;
   Stream& stream = streams_.at(id);
   assert(!stream.asked);  // each page begins where the one before it ended
@@ -78,11 +78,11 @@ void Streams::AskMore(const Turn& turn, Id id, uint64_t cut) {
   turn.Send(stream.source, stream.asked->op, std::move(page));
 }
 
-void Streams::Resize(Source& source, Micros took, bool full) const {
+void Streams::Resize(Source& source, Duration took, bool full) const {
   source.quickest = std::min(source.quickest, took);
-  const int64_t delay = (took - source.quickest).value;
-  if (delay > 4 * kQuick.value) source.page_cost /= 2;
-  if (delay < kQuick.value && full) source.page_cost *= 2;
+  const Duration delay = took - source.quickest;
+  if (delay > 4 * kQuick) source.page_cost /= 2;
+  if (delay < kQuick && full) source.page_cost *= 2;
   source.page_cost = std::clamp(source.page_cost, TransferPace::kPageCostMin, TransferPace::kPageCostMax);
 }
 
@@ -220,8 +220,8 @@ void Streams::Tick(const Turn& turn) {
   for (const Id id : late) Fail(id, News::Kind::kFailed);
 }
 
-std::optional<Micros> Streams::next_deadline() const {
-  std::optional<Micros> next;
+std::optional<Instant> Streams::next_deadline() const {
+  std::optional<Instant> next;
   for (const auto& [id, stream] : streams_) {
     if (stream.asked) next = Earlier(next, stream.asked->check_at);
   }

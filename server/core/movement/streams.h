@@ -41,9 +41,9 @@ class Streams final : public BackgroundJob {
   // What is under way is forgotten. 0, or one that has ended: nothing happens.
   void End(Id id);
   // Asks for the next page if it is due. Its rows count as read under `cut` at least.
-  void AskMore(const Turn& turn, Id id, uint64_t cut);
+  void AskMore(const Turn& turn, Id id, Timestamp cut);
   // When AskMore has something to do. nullopt: not before another input.
-  std::optional<Micros> next_ask(Id id) const;
+  std::optional<Instant> next_ask(Id id) const;
 
   // Pages are told in their order. With any kind but kDurable the stream has ended. kNoRoom: this node's disk
   // takes no rows now.
@@ -70,32 +70,32 @@ class Streams final : public BackgroundJob {
   void Committed(const gyre::Committed& batch);
   void OnPeerLost(const Turn&, NodeId node) override;
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
 
   // Since the start; rising.
   uint64_t keys_received() const { return keys_received_; }
   uint64_t bytes_received() const { return bytes_received_; }
 
  private:
-  static constexpr Micros kPatience = Seconds(5);  // Then it checks whether the page is lost.
-  static constexpr size_t kPagesHeldMax = 12;      // that have arrived and are not durable yet
+  static constexpr Duration kPatience = Seconds(5);  // Then it checks whether the page is lost.
+  static constexpr size_t kPagesHeldMax = 12;        // that have arrived and are not durable yet
   // Beyond the quickest answer of its source, a page that took less than this grows, and one that took four
   // times as long shrinks.
-  static constexpr Micros kQuick = Millis(50);
+  static constexpr Duration kQuick = Millis(50);
 
   struct Page {
     OpId op = 0;
     std::vector<Row> rows;  // until the own ones are read
-    uint64_t cut = 0;
+    Timestamp cut;
     absl::flat_hash_set<std::string> changed = {};  // of `rows`, committed since the own ones were asked for
     size_t unconfirmed = 0;
     News news;
   };
   struct Question {
     OpId op = 0;
-    Micros at;
-    Micros check_at;
-    uint64_t cut = 0;
+    Instant at;
+    Instant check_at;
+    Timestamp cut;
     uint64_t cost_max = 0;
   };
   struct Stream {
@@ -108,11 +108,11 @@ class Streams final : public BackgroundJob {
   };
   struct Source {
     uint64_t page_cost = 128 << 10;
-    Micros quickest = kPatience;
+    Duration quickest = kPatience;
     bool measured = false;  // Until a page has shown how fast the link is, only one is requested.
   };
 
-  void Resize(Source& source, Micros took, bool full) const;
+  void Resize(Source& source, Duration took, bool full) const;
   void StorePage(const Turn& turn, Page& page, const peer::FetchPageReply& own);
   void EndPages(Id id);
   void Fail(Id id, News::Kind kind);

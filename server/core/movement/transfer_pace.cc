@@ -25,12 +25,12 @@ uint64_t TransferPace::rate() const {
   return bound_ == 0 ? headroom_.rate() : std::min(bound_, headroom_.rate());
 }
 
-void TransferPace::Begin(Micros now, peer::FetchPage& page) {
+void TransferPace::Begin(Instant now, peer::FetchPage& page) {
   LimitCost(page, std::clamp(rate() / kPagesPerSecond, kPageCostMin, kPageCostMax));
   next_at_ = std::max(next_at_, now) + TimeAtRate(CostLimitOf(page), rate());
 }
 
-void TransferPace::End(Micros now, uint64_t booked, const std::vector<Row>& rows) {
+void TransferPace::End(Instant now, uint64_t booked, const std::vector<Row>& rows) {
   uint64_t cost = 0;
   for (const Row& row : rows) cost += std::max(row.row_key.size() + row.record->size(), kRowCostMin);
   next_at_ = next_at_ + TimeAtRate(cost, rate()) - TimeAtRate(booked, rate());
@@ -38,9 +38,8 @@ void TransferPace::End(Micros now, uint64_t booked, const std::vector<Row>& rows
 
   // A long transfer may stand still while its disk is behind. That belongs to its rate, and begins no new
   // one.
-  const Micros apart =
-      std::clamp(Micros{(last_.at - begun_).value / 6}, kReadingsApartMin, kReadingsApartMax);
-  const bool was_idle = last_.at == Micros{} || now - last_.at > std::min(Micros{apart.value / 2}, kStallMax);
+  const Duration apart = std::clamp((last_.at - begun_) / 6, kReadingsApartMin, kReadingsApartMax);
+  const bool was_idle = last_.at == Instant() || now - last_.at > std::min(apart / 2, kStallMax);
   last_ = {now, last_.cost + cost};
   if (was_idle) {
     begun_ = now;
@@ -49,9 +48,9 @@ void TransferPace::End(Micros now, uint64_t booked, const std::vector<Row>& rows
   if (now - newer_.at >= apart) older_ = std::exchange(newer_, last_);
 }
 
-uint64_t TransferPace::Measured(Micros now) const {
+uint64_t TransferPace::Measured(Instant now) const {
   if (last_.at - older_.at < kMeasuredMin || now - last_.at > kIdleAfter) return 0;
-  return (last_.cost - older_.cost) * 1000 / static_cast<uint64_t>((last_.at - older_.at).value / 1000);
+  return (last_.cost - older_.cost) * 1000 / static_cast<uint64_t>(WholeMillis(last_.at - older_.at));
 }
 
 }  // namespace gyre

@@ -28,27 +28,27 @@ class TransferPace {
   void SetBound(uint64_t bound);
 
   // When the next page may begin.
-  Micros next_at() const { return next_at_; }
+  Instant next_at() const { return next_at_; }
   // Makes the page small enough not to hold up a client's call, and books its time.
-  void Begin(Micros now, peer::FetchPage& page);
+  void Begin(Instant now, peer::FetchPage& page);
   // `booked`: CostLimitOf the page that was begun.
-  void End(Micros now, uint64_t booked, const std::vector<Row>& rows);
+  void End(Instant now, uint64_t booked, const std::vector<Row>& rows);
 
   // Cost a second, over the last 10 to 20 seconds, or the last sixth of a longer transfer, up to 20 minutes.
   // A long transfer slows down during each compaction, and a shorter view would swing with that.
   // 0: too little has been transferred lately to tell.
-  uint64_t Measured(Micros now) const;
+  uint64_t Measured(Instant now) const;
 
  private:
   static constexpr uint64_t kPagesPerSecond = 128;  // at any rate, as far as the size of a page allows
-  static constexpr Micros kReadingsApartMin = Seconds(10);
-  static constexpr Micros kReadingsApartMax = Seconds(600);
-  static constexpr Micros kMeasuredMin = Millis(200);
-  static constexpr Micros kIdleAfter = Seconds(5);
-  static constexpr Micros kStallMax = Seconds(60);
+  static constexpr Duration kReadingsApartMin = Seconds(10);
+  static constexpr Duration kReadingsApartMax = Seconds(600);
+  static constexpr Duration kMeasuredMin = Millis(200);
+  static constexpr Duration kIdleAfter = Seconds(5);
+  static constexpr Duration kStallMax = Seconds(60);
 
   struct Reading {
-    Micros at;
+    Instant at;
     uint64_t cost = 0;  // of all pages until then
   };
 
@@ -56,8 +56,8 @@ class TransferPace {
 
   Headroom& headroom_;
   uint64_t bound_;
-  Micros next_at_;
-  Micros begun_;  // after the last pause
+  Instant next_at_;
+  Instant begun_;  // after the last pause
   Reading older_;
   Reading newer_;
   Reading last_;

@@ -44,7 +44,7 @@ void VoterRecovery::Plan(const Turn& turn) {
   // votes.
   const std::shared_ptr<const View> last = std::exchange(planned_by_, turn.view());
   const bool renewed = last != nullptr && last != turn.view() && PlaceAlike(last->layout, view.layout);
-  if (!renewed) parts_.acceptor.CaughtUpIn({}, 0);
+  if (!renewed) parts_.acceptor.CaughtUpIn({}, Timestamp());
   if (last == nullptr || moving_ || !DifferOnlyInVoters(last->layout, view.layout)) answers_since_ = epoch_;
   if (has_registers_) neighbours_ = NeighboursOf(view, turn.self);
   comparisons_.clear();
@@ -85,7 +85,7 @@ void VoterRecovery::PlanLostRanges(const Turn& turn) {
 
 bool VoterRecovery::synced() const {
   if (parts_.acceptor.right().forgot()) return true;
-  return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.right().durable().reach >= floor_);
+  return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.right().durable().reach >= blanket_promise_);
 }
 
 void VoterRecovery::Tick(const Turn& turn) {
@@ -98,7 +98,7 @@ void VoterRecovery::Tick(const Turn& turn) {
 }
 
 // The sender needs no deadline, because each round of heartbeats brings a tick.
-std::optional<Micros> VoterRecovery::next_deadline() const {
+std::optional<Instant> VoterRecovery::next_deadline() const {
   return stage_ == Stage::kDone ? std::nullopt : std::optional(advance_at_);
 }
 
@@ -122,8 +122,8 @@ void VoterRecovery::Advance(const Turn& turn) {
     return;
   }
   if (stage_ != Stage::kChecking) return Ask(turn, Stage::kChecking);
-  RaiseFloor();
-  parts_.acceptor.CaughtUp(turn, floor_);
+  RaiseBlanketPromise();
+  parts_.acceptor.CaughtUp(turn, blanket_promise_);
   stage_ = Stage::kDone;
   question_ = 0;
 }
@@ -142,8 +142,8 @@ void VoterRecovery::AdvanceByRange(const Turn& turn) {
     duty.votes = duty.votes || is_due(duty);
     if (duty.votes) std::ranges::move(SpansOf(duty.keyspace, duty.range), std::back_inserter(spans));
   }
-  RaiseFloor();
-  parts_.acceptor.CaughtUpIn(KeySpans(std::move(spans)), floor_);
+  RaiseBlanketPromise();
+  parts_.acceptor.CaughtUpIn(KeySpans(std::move(spans)), blanket_promise_);
 }
 
 bool VoterRecovery::GoesByRange(const Turn& turn) const {
@@ -162,8 +162,9 @@ bool VoterRecovery::CanGoAhead(const Turn& turn, const RangeDuty& duty) const {
   return !parts_.replica.state().AwaitsRefill(RowKeyFloor(duty.keyspace, duty.range.end.value));
 }
 
-void VoterRecovery::RaiseFloor() {
-  for (const auto& [node, answer] : answers_) floor_ = std::max({floor_, answer.reach, answer.of_you});
+void VoterRecovery::RaiseBlanketPromise() {
+  for (const auto& [node, answer] : answers_)
+    blanket_promise_ = std::max({blanket_promise_, answer.reach, answer.of_you});
 }
 
 void VoterRecovery::Ask(const Turn& turn, Stage stage) {
@@ -263,7 +264,7 @@ void VoterRecovery::FinishIfNothingWasLost(const Turn& turn) {
            turn.layouts.GaveUp(member.id);
   };
   if (WitnessesOf(turn) == Witnesses::kNeighbours || std::ranges::all_of(turn.view()->layout.members, agrees))
-    parts_.acceptor.CaughtUp(turn, 0);
+    parts_.acceptor.CaughtUp(turn, Timestamp());
 }
 
 // Before any proposal, so that an older copy of a disk is noticed before it votes.

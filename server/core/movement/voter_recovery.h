@@ -9,7 +9,7 @@
 //   2. Asking     It sends the others a numbered *question*, and they answer whether they vote.
 //   3. Comparing  It runs anti-entropy with enough of the voters in each range.
 //   4. Checking   It asks again, because a source may have lost its own store meanwhile. The highest reach in
-//                 the answers (reach_sender.h) becomes the floor of its promises, and it votes.
+//                 the answers (reach_sender.h) becomes its blanket promise, and it votes.
 //
 // Suppose that B has promised a ballot to the proposer A, and then loses its store. A must not count that
 // promise any more, so it restarts its Paxos rounds when B's question arrives, and revokes B's token for
@@ -59,7 +59,7 @@ class VoterRecovery final : public BackgroundJob {
         damage_accepted_(damage_accepted) {}
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   // REQUIRES: the Rebalance has been told first, because the duties follow from its tasks.
   void OnLayoutsChanged(const Turn& turn) override;
   void OnPeerUp(const Turn& turn, NodeId node) override;
@@ -78,7 +78,7 @@ class VoterRecovery final : public BackgroundJob {
   bool closed() const { return closed_; }
 
  private:
-  static constexpr Micros kRetryAfter = Millis(200);
+  static constexpr Duration kRetryAfter = Millis(200);
 
   //   kWaiting ──▶ kAsking ──▶ kComparing ◀──▶ kChecking ──▶ kDone       A new layout starts over.
   enum class Stage : uint8_t { kWaiting, kAsking, kComparing, kChecking, kDone };
@@ -92,7 +92,7 @@ class VoterRecovery final : public BackgroundJob {
   bool AllAnswered(const Turn& turn) const;
   bool CompareNext(const Turn& turn);
   void Distrust(NodeId node);
-  void RaiseFloor();
+  void RaiseBlanketPromise();
   void FinishIfNothingWasLost(const Turn& turn);
 
   bool GoesByRange(const Turn& turn) const;
@@ -122,11 +122,11 @@ class VoterRecovery final : public BackgroundJob {
   Stage stage_ = Stage::kDone;
   bool by_range_ = false;
   bool closed_ = false;
-  Micros advance_at_;
+  Instant advance_at_;
   OpId question_ = 0;
   VoterAnswers answers_;
   std::map<OpId, RepairTask> comparisons_;  // One at a time, unless there are several regions.
-  uint64_t floor_ = 0;
+  Timestamp blanket_promise_;
 };
 
 }  // namespace gyre

@@ -17,8 +17,8 @@ void Handoff::Tick(const Turn& turn) {
   if (!page_) ReadNextPage(turn);
 }
 
-std::optional<Micros> Handoff::next_deadline() const {
-  std::optional<Micros> next = waiters_.next_deadline();
+std::optional<Instant> Handoff::next_deadline() const {
+  std::optional<Instant> next = waiters_.next_deadline();
   if (!counted() && !page_) next = Earlier(next, inventory_.page_due());
   if (!deliveries_.empty())
     next =
@@ -30,13 +30,13 @@ std::optional<Micros> Handoff::next_deadline() const {
   return next;
 }
 
-std::optional<Micros> Handoff::PageDue(NodeId target, const HintQueue& queue) const {
+std::optional<Instant> Handoff::PageDue(NodeId target, const HintQueue& queue) const {
   if (paused_ || !replica_.hints().by_node().contains(target)) return std::nullopt;
   return queue.page_due();
 }
 
-std::optional<Micros> Handoff::DeliveryDue(const HintQueue& queue) const {
-  const std::optional<Micros> due = queue.delivery_due();
+std::optional<Instant> Handoff::DeliveryDue(const HintQueue& queue) const {
+  const std::optional<Instant> due = queue.delivery_due();
   if (paused_ || !due) return std::nullopt;
   return std::max(*due, throttled_until_);
 }
@@ -52,7 +52,7 @@ void Handoff::ReadNextPage(const Turn& turn) {
     if (!turn.layouts.HasMember(target) || turn.layouts.GaveUp(target)) queues_[target].Activate();
   }
   for (const auto& [target, queue] : queues_) {
-    const std::optional<Micros> due = PageDue(target, queue);
+    const std::optional<Instant> due = PageDue(target, queue);
     if (due && turn.now.steady >= *due) return ReadPage(turn, target, queue.cursor());
   }
 }
@@ -84,7 +84,7 @@ void Handoff::OnPageRead(const Turn& turn, OpId op, peer::FetchPageReply& page) 
 }
 
 void Handoff::BeginDeliveries(const Turn& turn, NodeId target, HintQueue& queue) {
-  const std::optional<Micros> due = DeliveryDue(queue);
+  const std::optional<Instant> due = DeliveryDue(queue);
   if (!due || turn.now.steady < *due) return;
   for (size_t i = 0; i < HintWindow::kLoadingMax && queue.delivery_due() && queue.AdmitSend(turn, target);
        ++i) {
@@ -157,7 +157,7 @@ void Handoff::OnStoreReply(const Turn& turn, NodeId from, OpId op, const peer::S
   if (std::erase(delivery.unacknowledged, from) == 0) return;
   assert(delivery.stage == Delivery::Stage::kSent);
   HintQueue& queue = queues_.at(delivery.target);
-  const Micros round_trip = turn.now.steady - delivery.since;
+  const Duration round_trip = turn.now.steady - delivery.since;
   turn.links.Answered(from, delivery.bytes(), round_trip);
   queue.window().Adapt(round_trip, turn.links.Window(from));
 
@@ -184,7 +184,7 @@ void Handoff::EraseIfUnchanged(const Turn& turn, const Delivery& delivery, const
   // If this node coordinated a write as a fallback, it now forgets that write. The version vector of its next
   // write to the key would supersede the value unseen, so the node continues under a new incarnation.
   for (const Actor actor : {replica_.clock().actor(), replica_.clock().second_actor()}) {
-    if (SeenCounter(*hint, actor) > 0) replica_.clock().Retire();
+    if (!SeenCounter(*hint, actor).is_zero()) replica_.clock().Retire();
   }
   replica_.Erase(turn, {RowCause::kDelivered, 0, MakeHintKey(delivery.target.value, delivery.row_key),
                         replica_.state().version()});

@@ -47,7 +47,7 @@ class Handoff final : public BackgroundJob {
         waiters_(replica) {}
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   // A node pauses until it has heard the members' stable cut. Its disk may have been restored from a
   // snapshot, and then its hints could bring deleted values back.
   void SetPaused(bool paused) { paused_ = paused; }
@@ -77,7 +77,7 @@ class Handoff final : public BackgroundJob {
     enum class Stage : uint8_t { kLoading, kSent, kErasable };
     NodeId target;
     std::string row_key;
-    Micros since;  // When it began, and later when it was sent.
+    Instant since;  // When it began, and later when it was sent.
     Stage stage = Stage::kLoading;
     // Set once the rows are loaded.
     std::vector<NodeId> unacknowledged = {};
@@ -94,8 +94,8 @@ class Handoff final : public BackgroundJob {
 
   void ReadNextPage(const Turn& turn);
   void ReadPage(const Turn& turn, NodeId target, const std::string& cursor);
-  std::optional<Micros> PageDue(NodeId target, const HintQueue& queue) const;
-  std::optional<Micros> DeliveryDue(const HintQueue& queue) const;
+  std::optional<Instant> PageDue(NodeId target, const HintQueue& queue) const;
+  std::optional<Instant> DeliveryDue(const HintQueue& queue) const;
 
   // The steps of a delivery, in order. Resume loads its rows before Send, and again before EraseIfUnchanged.
   void BeginDeliveries(const Turn& turn, NodeId target, HintQueue& queue);
@@ -116,8 +116,8 @@ class Handoff final : public BackgroundJob {
   std::map<OpId, Delivery> deliveries_;
   std::optional<PendingPage> page_;
   bool paused_ = false;
-  Micros throttled_until_;  // What was sent has used up the rate limit until then.
-  Micros next_loss_check_;
+  Instant throttled_until_;  // What was sent has used up the rate limit until then.
+  Instant next_loss_check_;
   uint64_t too_old_ = 0;
 };
 

@@ -15,11 +15,11 @@ class HintInventory {
   bool met_damage() const { return met_damage_; }  // Some hints were unreadable, and are not counted.
 
   // When to read the next page, and after which hint key. An empty cursor means from the start.
-  Micros page_due() const { return page_due_; }
+  Instant page_due() const { return page_due_; }
   const std::string& cursor() const { return cursor_; }
 
-  void AddPage(Micros now, const peer::FetchPageReply& page, Replica& replica) {
-    constexpr Micros kRetryDelay = Millis(500);
+  void AddPage(Instant now, const peer::FetchPageReply& page, Replica& replica) {
+    constexpr Duration kRetryDelay = Millis(500);
     assert(!complete_);
     if (page.code != absl::StatusCode::kOk) {
       page_due_ = now + kRetryDelay;
@@ -34,7 +34,7 @@ class HintInventory {
  private:
   bool complete_ = false;
   bool met_damage_ = false;
-  Micros page_due_;
+  Instant page_due_;
   std::string cursor_;
 };
 

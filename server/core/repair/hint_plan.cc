@@ -62,7 +62,7 @@ absl::StatusOr<CutRecord> WithLocalRow(const Turn& turn, const Replica& replica,
   const bool is_replica = ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), token).SlotOf(turn.self) >= 0;
   if (!is_replica || !replica.state().IsComplete(loaded.row_key)) return CutRecord{data ? data : loaded.row};
   // Nor may the cut vouch for an old value that only the hint has.
-  const uint64_t cut = replica.cuts().cut;
+  const Timestamp cut = replica.cuts().cut;
   if (LacksOldValue(loaded.row, data, cut)) return CutRecord{data};
   return MergeAtCuts({loaded.row, cut}, {data, cut}, keyspace.conflict);
 }

@@ -9,21 +9,21 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kHintRetryDelay = Millis(500);
-constexpr Micros kDamagedHintsRetryDelay = Seconds(10);
+constexpr Duration kHintRetryDelay = Millis(500);
+constexpr Duration kDamagedHintsRetryDelay = Seconds(10);
 // After this time most erasures are on disk, so a new pass finds few of the hints that were just delivered.
-constexpr Micros kHintErasureDelay = Millis(20);
+constexpr Duration kHintErasureDelay = Millis(20);
 
 }  // namespace
 
-HintQueue HintQueue::ActiveFrom(Micros now) {
+HintQueue HintQueue::ActiveFrom(Instant now) {
   HintQueue queue;
   queue.active_ = true;
   queue.resume_at_ = now;
   return queue;
 }
 
-std::optional<Micros> HintQueue::page_due() const {
+std::optional<Instant> HintQueue::page_due() const {
   if (!active_) return std::nullopt;
   if (!cursor_.empty())
     return row_keys_.size() < HintWindow::kDeliveriesMax / 4 ? std::optional(resume_at_) : std::nullopt;
@@ -31,14 +31,14 @@ std::optional<Micros> HintQueue::page_due() const {
   return std::max(resume_at_, next_pass_at_);
 }
 
-std::optional<Micros> HintQueue::delivery_due() const {
+std::optional<Instant> HintQueue::delivery_due() const {
   if (row_keys_.empty() || !window_.may_load()) return std::nullopt;
   return resume_at_;
 }
 
-void HintQueue::BackOff(Micros now) { resume_at_ = now + kHintRetryDelay; }
+void HintQueue::BackOff(Instant now) { resume_at_ = now + kHintRetryDelay; }
 
-HintQueue::Scan HintQueue::AddPage(Micros now, const peer::FetchPageReply& page, bool may_be_stale) {
+HintQueue::Scan HintQueue::AddPage(Instant now, const peer::FetchPageReply& page, bool may_be_stale) {
   assert(!cursor_.empty() || window_.idle());
   for (const Row& row : page.rows) {
     uint64_t target = 0;
@@ -55,7 +55,7 @@ HintQueue::Scan HintQueue::AddPage(Micros now, const peer::FetchPageReply& page,
   return std::exchange(pass_may_have_hints_, false) ? Scan::kHintsMayRemain : Scan::kNoHintsLeft;
 }
 
-std::string HintQueue::Pop(Micros now) {
+std::string HintQueue::Pop(Instant now) {
   assert(!row_keys_.empty());
   std::string row_key = std::move(row_keys_.front());
   row_keys_.pop_front();

@@ -18,25 +18,25 @@ namespace gyre {
 class HintQueue {
  public:
   // A queue reads no page until it is active, which normally means that its target is up.
-  static HintQueue ActiveFrom(Micros now);
+  static HintQueue ActiveFrom(Instant now);
   void Activate() { active_ = true; }
 
   // When the next page may be read, or the next delivery begin. Unset if time alone does not bring that
   // about.
-  std::optional<Micros> page_due() const;
-  std::optional<Micros> delivery_due() const;
+  std::optional<Instant> page_due() const;
+  std::optional<Instant> delivery_due() const;
   // Delays both after a failure.
-  void BackOff(Micros now);
+  void BackOff(Instant now);
 
   // The key of the last hint that this pass has read. Empty at the start of a pass.
   const std::string& cursor() const { return cursor_; }
   enum class Scan : uint8_t { kHintsMayRemain, kNoHintsLeft };
   // Queues the hints of a page. Returns kNoHintsLeft if it completes a pass that has found none, and in which
   // no page was stale or damaged.
-  Scan AddPage(Micros now, const peer::FetchPageReply& page, bool may_be_stale);
+  Scan AddPage(Instant now, const peer::FetchPageReply& page, bool may_be_stale);
 
   // Returns the row key of the next hint. REQUIRES: delivery_due() is set.
-  std::string Pop(Micros now);
+  std::string Pop(Instant now);
   void PutBack(std::string row_key) { row_keys_.push_front(std::move(row_key)); }
 
   // False if the window is full, or the link to a target in another region is. The latter also delays the
@@ -50,8 +50,8 @@ class HintQueue {
   bool pass_may_have_hints_ = false;
   std::deque<std::string> row_keys_;
   HintWindow window_;
-  Micros resume_at_;
-  Micros next_pass_at_;
+  Instant resume_at_;
+  Instant next_pass_at_;
 };
 
 }  // namespace gyre

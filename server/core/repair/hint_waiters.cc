@@ -32,8 +32,8 @@ void HintWaiters::Answer(const Turn& turn, bool counted) {
   });
 }
 
-std::optional<Micros> HintWaiters::next_deadline() const {
-  std::optional<Micros> next;
+std::optional<Instant> HintWaiters::next_deadline() const {
+  std::optional<Instant> next;
   for (const Waiter& waiter : waiters_) next = Earlier(next, waiter.asked.deadline);
   return next;
 }

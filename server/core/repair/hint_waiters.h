@@ -25,7 +25,7 @@ class HintWaiters {
   void Add(const Turn& turn, const AwaitHints& asked);
   // Replies to the requests whose wait is over. `counted` is HintInventory::complete.
   void Answer(const Turn& turn, bool counted);
-  std::optional<Micros> next_deadline() const;
+  std::optional<Instant> next_deadline() const;
 
  private:
   using Goals = std::map<NodeId, uint64_t>;  // The value that Delivered must reach for each target.

@@ -17,7 +17,7 @@ class HintWindow {
  public:
   static constexpr size_t kLoadingMax = 128;
   static constexpr size_t kDeliveriesMax = 2048;
-  static constexpr Micros kTimeout = Seconds(5);  // After this time a delivery is overdue.
+  static constexpr Duration kTimeout = Seconds(5);  // After this time a delivery is overdue.
 
   bool idle() const { return loading_ + sending_ == 0; }
   bool may_load() const {
@@ -51,8 +51,8 @@ class HintWindow {
 
   // To be called for each reply. A delivery costs the target a read. If it takes much longer than the fastest
   // one, the target's disk has a queue, which delays its clients too.
-  void Adapt(Micros round_trip, size_t link_window_bytes) {
-    constexpr Micros kQueueingMax = Millis(100);
+  void Adapt(Duration round_trip, size_t link_window_bytes) {
+    constexpr Duration kQueueingMax = Millis(100);
     bytes_max_ = link_window_bytes;
     fastest_ = std::min(fastest_, round_trip);
     limit_ = std::clamp(round_trip < fastest_ + kQueueingMax ? limit_ + 1 : limit_ - 1, kLoadingMax,
@@ -68,7 +68,7 @@ class HintWindow {
   size_t bytes_ = 0;            // of the deliveries that are sending
   size_t bytes_max_ = Links::kWindowFirst;
   size_t last_bytes_ = 0;  // The size of the last delivery, as an estimate for the next ones.
-  Micros fastest_ = kTimeout;
+  Duration fastest_ = kTimeout;
 };
 
 }  // namespace gyre

@@ -25,8 +25,8 @@ void Vetter::Tick(const Turn& turn) {
     Begin(turn, std::move(disputed.extract(disputed.begin()).value()));
 }
 
-std::optional<Micros> Vetter::next_deadline() const {
-  if (!replica_.disputed().empty() && cases_.size() < kCasesMax) return Micros{};
+std::optional<Instant> Vetter::next_deadline() const {
+  if (!replica_.disputed().empty() && cases_.size() < kCasesMax) return Instant();
   if (cases_.empty()) return std::nullopt;
   return std::max(check_at_, cases_.begin()->second.asked_at + kPatience);
 }
@@ -56,7 +56,7 @@ void Vetter::OnFetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchRep
   // A replica that refills has no say. Nor has one that cannot read the row: its copy is lost anyway.
   const bool abstains =
       reply.code == absl::StatusCode::kDataLoss ||
-      (reply.code == absl::StatusCode::kUnavailable && replica_.watermarks().CutOfPeer(from) == 0);
+      (reply.code == absl::StatusCode::kUnavailable && replica_.watermarks().CutOfPeer(from) == Timestamp());
   if (ok) vetted.answers[from] = {std::move(reply.record), reply.cut};
   if ((!ok && !abstains) || (vetted.awaited.empty() && !Decide(turn, op, vetted))) cases_.erase(found);
 }
@@ -64,7 +64,7 @@ void Vetter::OnFetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchRep
 // False: the answers prove nothing.
 bool Vetter::Decide(const Turn& turn, OpId op, const Case& vetted) {
   if (vetted.answers.empty()) return false;
-  CutRecord full = {nullptr, UINT64_MAX};
+  CutRecord full = {nullptr, kTimestampInfinite};
   for (const auto& [node, answer] : vetted.answers) {
     absl::StatusOr<RecordBytes> merged = MergeBytes(full.record, answer.record, vetted.rule);
     if (!merged.ok()) return false;

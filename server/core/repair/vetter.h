@@ -25,19 +25,19 @@ class Vetter final : public BackgroundJob {
       : replica_(replica), ids_(router.Register(*this, OpKind::kExchange)) {}
 
   void Tick(const Turn& turn) override;
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
   void OnFetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply& reply) override;
   void OnErased(const Turn&, const RowErased& answer) override { cases_.erase(answer.op); }
 
  private:
   static constexpr size_t kCasesMax = 256;
-  static constexpr Micros kPatience = Seconds(3);
+  static constexpr Duration kPatience = Seconds(3);
 
   struct Case {
     std::string row_key;
     ConflictRule rule = ConflictRule::kSiblings;
     uint64_t state_version = 0;  // as in EraseRow
-    Micros asked_at;
+    Instant asked_at;
     std::vector<NodeId> awaited = {};
     std::map<NodeId, CutRecord> answers = {};  // of the full replicas
   };
@@ -48,7 +48,7 @@ class Vetter final : public BackgroundJob {
 
   Replica& replica_;
   OpSequence ids_;
-  Micros check_at_;  // DropLost does not run again before.
+  Instant check_at_;  // DropLost does not run again before.
   std::map<OpId, Case> cases_;
 };
 

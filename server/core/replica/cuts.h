@@ -16,29 +16,31 @@
 #include <cstdint>
 #include <string_view>
 
+#include "storage/causal/timestamp.h"
+
 namespace gyre {
 
 struct Cuts {
   // This node stamps no write at or below it, and stores no hint with such a value.
-  uint64_t confirmed = 0;
+  Timestamp confirmed;
   // This node's stable cut: as a complete replica, it has seen every write and delete up to it.
-  uint64_t cut = 0;
+  Timestamp cut;
   // Every member has held this cut. This node erases the tombstones and expired values up to it.
-  uint64_t gc_watermark = 0;
+  Timestamp gc_watermark;
   // This node erases the values that have expired up to it, even above the GC watermark, but keeps their
   // version vectors. Every member has confirmed it. It rises only while a disk is full (gc/stable_cut.h).
-  uint64_t expired = 0;
+  Timestamp expired;
   // The highest GC watermark that any member has reported. Tombstones up to it may be gone somewhere.
-  uint64_t forgotten = 0;
+  Timestamp forgotten;
   // The highest `cut` that any member has reported. Every complete replica has seen all writes up to it.
-  uint64_t highest = 0;
+  Timestamp highest;
   // The highest `confirmed` or `cut` that any member has reported, or that this node is about to confirm.
   // This node stamps its writes above it.
-  uint64_t heard_of = 0;
+  Timestamp heard_of;
   // While this node refills or has pending ranges: in each of its ranges, a complete replica holds this cut.
-  uint64_t full = 0;
+  Timestamp full;
   // No row on this disk, in whatever range, holds a value that was deleted up to it.
-  uint64_t vouched = 0;
+  Timestamp vouched;
   // False while `heard_of` may be below what this node has confirmed with a lost store, or below what the
   // members have confirmed before it joined. It stamps no write then.
   bool known = true;

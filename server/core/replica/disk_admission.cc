@@ -11,7 +11,7 @@ namespace {
 
 // The tombstone of a linearizable key is an ordinary version, which holds an empty register.
 bool HoldsValue(const RecordBytes& row, ConflictRule rule) {
-  if (rule != ConflictRule::kLinearizable) return NewestPut(*row).dot.counter != 0;
+  if (rule != ConflictRule::kLinearizable) return !NewestPut(*row).dot.counter.is_zero();
   const absl::StatusOr<std::optional<Register>> state = DecodeRegister(row);
   return !state.ok() || (state->has_value() && (*state)->version != 0);
 }

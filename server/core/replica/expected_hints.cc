@@ -16,7 +16,7 @@ void ExpectedHints::OnPeerLost(const Turn& turn, NodeId node) {
 }
 
 void ExpectedHints::OnHeartbeat(const Turn& turn, NodeId from, bool owes_hints) {
-  const Micros now = turn.now.steady;
+  const Instant now = turn.now.steady;
   const bool after_outage = now < owed_until_ || LinkedWithin(kMemory, now);
   if (owes_hints && after_outage) owed_until_ = now + kMemory;
   if (heard_.insert(from).second) FindUnheard(turn);

@@ -21,16 +21,16 @@ namespace gyre {
 class ExpectedHints {
  public:
   // How long each sign of an outage or of a hint counts. It spans two heartbeats of a large cluster.
-  static constexpr Micros kMemory = Seconds(10);
+  static constexpr Duration kMemory = Seconds(10);
   // Links come up one by one. For this long after each, a member that was not heard may hold hints.
-  static constexpr Micros kReconnecting = Seconds(3);
+  static constexpr Duration kReconnecting = Seconds(3);
 
   void OnPeerUp(const Turn& turn);
   void OnPeerLost(const Turn& turn, NodeId node);
   void OnHeartbeat(const Turn& turn, NodeId from, bool owes_hints);
   // A node that is paused keeps its links, and notices its outage only by a gap between ticks.
   // REQUIRES: a running node calls it at least once a second.
-  void OnTick(Micros now) {
+  void OnTick(Instant now) {
     if (WasPaused(now)) {
       owed_until_ = now + kMemory;
       resumed_until_ = now + kReconnecting;
@@ -38,22 +38,22 @@ class ExpectedHints {
     last_tick_ = now;
   }
 
-  bool any(Micros now) const { return now < owed_until_ || IsReconnecting(now); }
+  bool any(Instant now) const { return now < owed_until_ || IsReconnecting(now); }
   // Whether this node has just resumed or regained a link, so that a peer which seems down may follow.
-  bool IsReconnecting(Micros now) const {
+  bool IsReconnecting(Instant now) const {
     return WasPaused(now) || now < resumed_until_ || (some_unheard_ && LinkedWithin(kReconnecting, now));
   }
 
  private:
   // Peers use fallbacks for a node that has been silent for three seconds.
-  bool WasPaused(Micros now) const { return last_tick_ && now - *last_tick_ > Millis(2500); }
-  bool LinkedWithin(Micros time, Micros now) const { return linked_at_ && now - *linked_at_ < time; }
+  bool WasPaused(Instant now) const { return last_tick_ && now - *last_tick_ > Millis(2500); }
+  bool LinkedWithin(Duration time, Instant now) const { return linked_at_ && now - *linked_at_ < time; }
   void FindUnheard(const Turn& turn);
 
-  Micros owed_until_;
-  Micros resumed_until_;
-  std::optional<Micros> linked_at_;  // when a peer last came up
-  std::optional<Micros> last_tick_;
+  Instant owed_until_;
+  Instant resumed_until_;
+  std::optional<Instant> linked_at_;  // when a peer last came up
+  std::optional<Instant> last_tick_;
   absl::flat_hash_set<NodeId> heard_;  // on their current links
   bool some_unheard_ = false;
 };

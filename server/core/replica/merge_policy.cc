@@ -28,7 +28,7 @@ bool IsOutdated(const Turn& turn, const RowCuts& local, std::string_view row_key
                 const CutRecord& theirs) {
   if (theirs.cut >= local.cuts().forgotten || theirs.record == nullptr) return false;
   if (local.orphans() != nullptr && local.orphans()->spans.Contain(row_key)) return false;
-  const uint64_t cut = local.ForIntake(turn, row_key);
+  const Timestamp cut = local.ForIntake(turn, row_key);
   if (theirs.cut >= cut || IsEmptyRecord(theirs.record)) return false;
   if (NewestCounter(*theirs.record) <= cut) return DecodeRecord(*theirs.record).ok();
   return LacksOldValue(own, theirs.record, cut, local.cuts().confirmed);

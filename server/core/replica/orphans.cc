@@ -16,7 +16,7 @@ constexpr uint8_t kOrphansFormat = 1;
 std::string EncodeOrphans(const Orphans& orphans) {
   ByteWriter out(32 + orphans.spans.all().size() * 32);
   out.Byte(kOrphansFormat);
-  out.Varint(orphans.until_cut);
+  out.Varint(orphans.until_cut.bits());
   out.Varint(orphans.spans.all().size());
   for (const KeySpan& span : orphans.spans.all()) {
     out.LengthPrefixed(span.begin);
@@ -31,7 +31,7 @@ absl::StatusOr<Orphans> DecodeOrphans(std::string_view bytes) {
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);
   if (in.Byte() != kOrphansFormat) return garbled;
-  const uint64_t until_cut = in.Varint();
+  const Timestamp until_cut(in.Varint());
   std::vector<KeySpan> spans(in.Count(2));
   for (KeySpan& span : spans) span = {std::string(in.LengthPrefixed()), std::string(in.LengthPrefixed())};
   if (!in.AtEnd()) return garbled;

@@ -18,7 +18,7 @@ struct Orphans {
   KeySpans spans;
   // Once the cut of all is above this, the earlier replicas have handed over, and deletes in these ranges may
   // be forgotten. The ranges are then like any others.
-  uint64_t until_cut = 0;
+  Timestamp until_cut;
 };
 
 std::string EncodeOrphans(const Orphans& orphans);

@@ -7,7 +7,7 @@
 namespace gyre {
 
 template <typename Write>
-void Recent<Write>::BeginChunk(Micros now) {
+void Recent<Write>::BeginChunk(Instant now) {
   if (!chunks_.empty()) chunks_.back().full_at = now;
   std::vector<Write> room;
   while (chunks_.size() * kChunkWrites > kWritesMin &&

@@ -23,11 +23,11 @@ class Recent {
  public:
   static constexpr size_t kWritesMin = 1 << 17;
   static constexpr size_t kWritesMax = 1 << 22;
-  static constexpr Micros kKept = Seconds(15);  // three times the SDK's default timeout
+  static constexpr Duration kKept = Seconds(15);  // three times the SDK's default timeout
 
   // Nothing was stored before `now` in this life.
-  void Begin(Micros now) { complete_since_ = now; }
-  void Add(const Write& write, Micros now) {
+  void Begin(Instant now) { complete_since_ = now; }
+  void Add(const Write& write, Instant now) {
     if (write.write_id.empty()) return;
     if (chunks_.empty() || chunks_.back().writes.size() == kChunkWrites) BeginChunk(now);
     chunks_.back().writes.push_back(write);
@@ -35,7 +35,7 @@ class Recent {
   // The last one with that id. Null when it is not known, or not any more. Valid until the next Add.
   const Write* Find(const WriteId& id);
   // By the steady clock: every write that was stored after this is found.
-  Micros complete_since() const { return complete_since_; }
+  Instant complete_since() const { return complete_since_; }
 
  private:
   static constexpr size_t kChunkWrites = 1 << 15;
@@ -44,12 +44,12 @@ class Recent {
     std::vector<Write> writes;
     std::vector<uint16_t> index;  // open addressing: places in `writes`, plus one
     size_t indexed = 0;           // of `writes`
-    Micros full_at;
+    Instant full_at;
   };
-  void BeginChunk(Micros now);
+  void BeginChunk(Instant now);
 
   std::deque<Chunk> chunks_;  // the oldest first
-  Micros complete_since_;
+  Instant complete_since_;
 };
 
 // The dots of puts, at 40 bytes each.

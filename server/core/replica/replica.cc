@@ -55,8 +55,8 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   }
   // Who takes a hint with something that may be below the next cut could bring it back after that. (0: no
   // record, which the merge will say.)
-  const uint64_t oldest = store.hint_for ? OldestCounter(*store.record) : 0;
-  if (oldest > 0 && oldest <= cuts().confirmed) return absl::StatusCode::kFailedPrecondition;
+  const Timestamp oldest = store.hint_for ? OldestCounter(*store.record) : Timestamp();
+  if (!oldest.is_zero() && oldest <= cuts().confirmed) return absl::StatusCode::kFailedPrecondition;
   return absl::StatusCode::kOk;
 }
 
@@ -100,8 +100,8 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     return rows_.Park(wanted, std::move(input), turn.out);
   }
   // Taken all the same: to refuse it would keep the replicas apart for ever.
-  if (const uint64_t newest = NewestCounter(*store.record);
-      newest > CounterOfMillis(turn.time_ms + drift_ms_)) {
+  if (const Timestamp newest = NewestCounter(*store.record);
+      newest > Timestamp::FromMillis(turn.time_ms + drift_ms_)) {
     ++records_from_the_future_;
     if (rule != ConflictRule::kLinearizable) clock_.NoteCounter(newest);
   }
@@ -198,15 +198,15 @@ void Replica::NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs) 
 
 void Replica::NoticeOwnDots(const RecordBytes& ours, const CausalContext& claimed) {
   for (const Actor self : {clock_.actor(), clock_.second_actor()}) {
-    uint64_t shown = claimed.seen.CounterOf(self);
+    Timestamp shown = claimed.seen.CounterOf(self);
     if (claimed.own && claimed.own->dot.actor == self) shown = std::max(shown, claimed.own->dot.counter);
     if (shown > KnownOf(self, ours)) clock_.Retire();
   }
 }
 
 // What was collected is known, too.
-uint64_t Replica::KnownOf(const Actor& actor, const RecordBytes& row) const {
-  return std::max(row ? SeenCounter(*row, actor) : 0, cuts().gc_watermark);
+Timestamp Replica::KnownOf(const Actor& actor, const RecordBytes& row) const {
+  return std::max(row ? SeenCounter(*row, actor) : Timestamp(), cuts().gc_watermark);
 }
 
 void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
@@ -230,7 +230,8 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (fetch.hint_for && (row->committed == nullptr || IsEmptyRecord(row->committed))) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
-  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : row_cuts().ForRead(key)};
+  peer::FetchReply reply = {.record = row->committed,
+                            .cut = fetch.hint_for ? Timestamp() : row_cuts().ForRead(key)};
   if (refilling()) reply.cut = row_cuts().ForRefilledRanges();
   reply.expects_hints = expected_hints_.any(turn.now.steady);
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
@@ -249,8 +250,8 @@ void Replica::Remember(const Turn& turn, const std::string& record, const Record
 }
 
 void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply) {
-  const Micros memory = turn.now.steady - std::max(recent_.complete_since(), attempts_.complete_since());
-  reply.memory_ms = static_cast<uint64_t>(std::max<int64_t>(memory.value / 1000, 1));
+  const Duration memory = turn.now.steady - std::max(recent_.complete_since(), attempts_.complete_since());
+  reply.memory_ms = static_cast<uint64_t>(std::max<int64_t>(WholeMillis(memory), 1));
   if (const peer::Attempt* const attempt = attempts_.Find(fetch.write_id))
     reply.attempt = {.limit_ms = attempt->limit_ms, .witnesses = attempt->witnesses};
   const NamedWrite* const write = recent_.Find(fetch.write_id);
@@ -357,11 +358,11 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
   if (!ok && !batch.rows.empty()) clock_.Retire();
 }
 
-void Replica::PersistClock(const Turn& turn, uint64_t floor) {
+void Replica::PersistClock(const Turn& turn, Timestamp bound) {
   if (clock_on_its_way_ || !disk_.health().ok()) return;
   clock_.RewindIfAhead(turn.time_ms, drift_ms_);
-  if (floor == 0 && !clock_.NeedsPersist(turn.time_ms)) return;
-  turn.out.actor = clock_.StateToPersist(turn.time_ms, floor, drift_ms_);
+  if (bound.is_zero() && !clock_.NeedsPersist(turn.time_ms)) return;
+  turn.out.actor = clock_.StateToPersist(turn.time_ms, bound, drift_ms_);
   clock_on_its_way_ = true;
 }
 

@@ -66,12 +66,12 @@ class Replica {
 
   // To be told of each part in a client's call that this node answers: `since`, as FromPeer::arrived.
   void NoteTime(const Turn& turn, RequestId request, SlowRow::Work work, std::string_view row_key,
-                Micros since, absl::StatusCode code) const {
-    if (since.value == 0 || request.op == 0 || KindOf(request.op) != OpKind::kCall) return;
+                Instant since, absl::StatusCode code) const {
+    if (since == Instant() || request.op == 0 || KindOf(request.op) != OpKind::kCall) return;
     // While this node receives a stream, its stores wait behind large batches. But the other replicas make
     // the quorum, so clients do not wait. A refusal is quick, and no sign that all is well.
     if (state_.all_complete() && code == absl::StatusCode::kOk) headroom_.PartEnded(turn.now.steady - since);
-    if (slow_.value == 0 || turn.now.steady - since < slow_) return;
+    if (slow_ == Duration() || turn.now.steady - since < slow_) return;
     turn.out.slow.push_back(SlowRow{request, work, std::string(row_key), turn.now.steady - since, code});
   }
 
@@ -79,7 +79,7 @@ class Replica {
   void Committed(const Turn& turn, gyre::Committed batch);
 
   // Puts the clock's state on its way to disk when that is due.
-  void PersistClock(const Turn& turn, uint64_t floor = 0);
+  void PersistClock(const Turn& turn, Timestamp bound = {});
   // True once after the clock's state came back from disk: what waits for it should be tried again.
   bool TakeClockAdvanced() { return std::exchange(clock_advanced_, false); }
 
@@ -170,7 +170,7 @@ class Replica {
   static constexpr size_t kDisputedMax = 32768;  // the next comparison finds the others again
 
   bool hints_on_their_way() const { return hints_.is_committing() || rows_.parked_hints() > 0; }
-  uint64_t KnownOf(const Actor& actor, const RecordBytes& row) const;
+  Timestamp KnownOf(const Actor& actor, const RecordBytes& row) const;
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
   void CheckOrder(const peer::StoreRow& store, RowCommit& change) const;
@@ -182,7 +182,7 @@ class Replica {
 
   Headroom& headroom_;
   const uint64_t drift_ms_;
-  Micros slow_;
+  Duration slow_ = {};
   uint64_t stores_refused_ = 0;
   uint64_t records_from_the_future_ = 0;
   uint64_t bytes_on_the_way_ = 0;  // of rows and hints that are becoming durable

@@ -20,7 +20,7 @@ ReplicaState::ReplicaState(bool refilling, const CutMarks& stored, Orphans orpha
     : store_(refilling ? StoreState::kRefilling : StoreState::kComplete),
       leftover_(!refilling && stored.vouched >= std::max(stored.cut, stored.all) ? LeftoverRows::kTrusted
                                                                                  : LeftoverRows::kSuspect),
-      holds_data_(stored.excused != 0),  // Every node that has joined has an excuse.
+      holds_data_(!stored.excused.is_zero()),  // Every node that has joined has an excuse.
       orphans_(std::move(orphans)) {}
 
 RangeState ReplicaState::RangeOf(std::string_view row_key) const {
@@ -84,7 +84,7 @@ void ReplicaState::OnNoPeers() {
   if (awaits_first_heartbeat()) rollback_ = RollbackCheck::kPassed;
 }
 
-void ReplicaState::OnTick(Micros now) {
+void ReplicaState::OnTick(Instant now) {
   if (rollback_ == RollbackCheck::kWaiting && now >= rollback_deadline_) rollback_ = RollbackCheck::kTimedOut;
 }
 

@@ -169,7 +169,7 @@ class ReplicaState {
   // store should have held (DurableWatermarks::HasMissed). Returns false if the heartbeat must be ignored.
   bool CheckRollback(const Turn& turn, uint64_t senders_epoch, bool missed_cut);
   void OnNoPeers();
-  void OnTick(Micros now);
+  void OnTick(Instant now);
   void OnHeartbeatAccepted(const Turn& turn);
 
   // The refill. Both require refilling(). The second returns true if the store is now complete.
@@ -198,7 +198,7 @@ class ReplicaState {
   void OnHandoverRevoked() { ++version_; }
 
  private:
-  static constexpr Micros kRollbackWaitMax = Seconds(5);
+  static constexpr Duration kRollbackWaitMax = Seconds(5);
 
   bool IsIncoming(std::string_view row_key) const {
     return has_incoming_ranges() && incoming_.Contain(row_key);
@@ -216,7 +216,7 @@ class ReplicaState {
   KeySpans incoming_;
   KeySpans refilled_;
   Orphans orphans_;
-  Micros rollback_deadline_;
+  Instant rollback_deadline_;
   uint64_t fence_ = 0;  // Layout::fence of the newest layout, which identifies its rebalance.
   uint64_t version_ = 0;
 };

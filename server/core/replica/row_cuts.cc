@@ -8,23 +8,23 @@
 
 namespace gyre {
 
-uint64_t RowCuts::OfReplicas(const Turn& turn, std::string_view row_key) const {
+Timestamp RowCuts::OfReplicas(const Turn& turn, std::string_view row_key) const {
   RowKeyParts parts;
   ParseRowKey(row_key, parts);
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
-  if (keyspace == nullptr) return 0;
-  uint64_t cut = state.refilling() ? 0 : cuts().cut;
+  if (keyspace == nullptr) return Timestamp();
+  Timestamp cut = state.refilling() ? Timestamp() : cuts().cut;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
   for (const NodeId node : replicas.ids()) {
-    if (!turn.layouts.GaveUp(node)) cut = std::max(cut, watermarks.CutOfPeer(node).value_or(0));
+    if (!turn.layouts.GaveUp(node)) cut = std::max(cut, watermarks.CutOfPeer(node).value_or(Timestamp()));
   }
   return cut;
 }
 
-uint64_t RowCuts::ForIntake(const Turn& turn, std::string_view row_key) const {
+Timestamp RowCuts::ForIntake(const Turn& turn, std::string_view row_key) const {
   // The cut of the lost store says nothing about the new one.
   if (state.refilling()) return std::max(cuts().full, OfReplicas(turn, row_key));
-  return std::max({cuts().cut, cuts().forgotten, state.IsComplete(row_key) ? 0 : cuts().full});
+  return std::max({cuts().cut, cuts().forgotten, state.IsComplete(row_key) ? Timestamp() : cuts().full});
 }
 
 // Most records hold nothing to collect, and then the row's own cut need not be looked up.

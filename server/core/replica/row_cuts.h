@@ -23,16 +23,18 @@ struct RowCuts {
   const Cuts& cuts() const { return watermarks.cuts(); }
 
   // The cut that is sent with a row, or with the rows of a span. It is 0 where the replica is incomplete.
-  uint64_t ForRead(std::string_view row_key) const { return state.IsComplete(row_key) ? cuts().cut : 0; }
-  uint64_t ForRead(std::string_view begin, std::string_view end) const {
-    return state.IsComplete(begin, end) ? cuts().cut : 0;
+  Timestamp ForRead(std::string_view row_key) const {
+    return state.IsComplete(row_key) ? cuts().cut : Timestamp();
+  }
+  Timestamp ForRead(std::string_view begin, std::string_view end) const {
+    return state.IsComplete(begin, end) ? cuts().cut : Timestamp();
   }
   // A refilling node answers clients in its refilled ranges under the cut of its sources.
-  uint64_t ForRefilledRanges() const { return std::max(cuts().full, cuts().gc_watermark); }
+  Timestamp ForRefilledRanges() const { return std::max(cuts().full, cuts().gc_watermark); }
 
   // A value at or below this cut is *old*: if it is live, this node has it, or will get it from a complete
   // replica.
-  uint64_t ForIntake(const Turn& turn, std::string_view row_key) const;
+  Timestamp ForIntake(const Turn& turn, std::string_view row_key) const;
 
   // The cut up to which the row's tombstones are erased. Usually that is the GC watermark.
   //
@@ -40,7 +42,7 @@ struct RowCuts {
   // If B erased the tombstone by the watermark, it would then accept `milk` from C. So while
   // lacks_gc_watermark(), a tombstone stays until one of the row's replicas holds a cut above it. That
   // replica can then show that `milk` was deleted.
-  uint64_t ForCollection(const Turn& turn, std::string_view row_key) const {
+  Timestamp ForCollection(const Turn& turn, std::string_view row_key) const {
     return lacks_gc_watermark() ? std::min(cuts().gc_watermark, OfReplicas(turn, row_key))
                                 : cuts().gc_watermark;
   }
@@ -57,7 +59,7 @@ struct RowCuts {
   }
 
   // The highest cut among the row's replicas that are not refilling.
-  uint64_t OfReplicas(const Turn& turn, std::string_view row_key) const;
+  Timestamp OfReplicas(const Turn& turn, std::string_view row_key) const;
 };
 
 }  // namespace gyre

@@ -81,9 +81,9 @@ void RowTable::Park(std::string_view row_key, Input input, Outbox& out, std::spa
     parked_hints_ += hints;
   }
   const auto* const proposal = from_peer ? std::get_if<peer::Propose>(&from_peer->message.body) : nullptr;
-  if (proposal != nullptr && proposal->record != nullptr) {
-    row->parked->bytes += proposal->record->size();
-    parked_bytes_ += proposal->record->size();
+  if (proposal != nullptr) {
+    row->parked->bytes += proposal->record_bytes();
+    parked_bytes_ += proposal->record_bytes();
   }
   row->parked->inputs.push_back(std::move(input));
   for (const std::string& key : kept) {

@@ -24,41 +24,41 @@ class Watermarks {
   const Cuts& cuts() const { return cuts_; }
   // The cut that `node` last reported for its complete ranges: 0 while it refills, and nullopt before its
   // first report.
-  std::optional<uint64_t> CutOfPeer(NodeId node) const;
+  std::optional<Timestamp> CutOfPeer(NodeId node) const;
   // This node assigns only timestamps above this one, and none at all unless cuts().known.
-  uint64_t timestamp_floor() const { return std::max(cuts_.confirmed, cuts_.heard_of); }
+  Timestamp write_bound() const { return std::max(cuts_.confirmed, cuts_.heard_of); }
 
   // This node's own progress.
-  void OnConfirmationBegun(uint64_t timestamp) { RaiseFloor(timestamp); }
-  void OnConfirmed(uint64_t timestamp);
-  void OnCutDurable(uint64_t cut);
+  void OnConfirmationBegun(Timestamp timestamp) { RaiseWriteBound(timestamp); }
+  void OnConfirmed(Timestamp timestamp);
+  void OnCutDurable(Timestamp cut);
   // `cut` is that of the refill's sources. It may be below the cut of the lost store.
-  void OnRefillComplete(uint64_t cut) { SetCut(cut); }
-  void OnVouched(uint64_t cut);
+  void OnRefillComplete(Timestamp cut) { SetCut(cut); }
+  void OnVouched(Timestamp cut);
 
   // What this node learns about the other members.
-  void OnPeerCut(NodeId node, uint64_t cut);
+  void OnPeerCut(NodeId node, Timestamp cut);
   // A GC watermark above `present` comes from a wrong clock, so this node erases nothing by it.
-  void OnPeerWatermarks(const peer::CutReport& report, uint64_t present);
-  void OnAllMembersHold(uint64_t cut);
-  void OnExpiredUpTo(uint64_t timestamp) { cuts_.expired = std::max(cuts_.expired, timestamp); }
+  void OnPeerWatermarks(const peer::CutReport& report, Timestamp present);
+  void OnAllMembersHold(Timestamp cut);
+  void OnExpiredUpTo(Timestamp timestamp) { cuts_.expired = std::max(cuts_.expired, timestamp); }
   // A replica has answered a read under this cut.
-  void OnReadUnder(uint64_t cut) { RaiseHighest(cut); }
+  void OnReadUnder(Timestamp cut) { RaiseHighest(cut); }
   // In each range of this node, some complete replica holds `cut`.
-  void OnSourcesHold(uint64_t cut);
+  void OnSourcesHold(Timestamp cut);
 
   // A joining node does not know what the members have confirmed, until one of them has reported.
   void OnJoinBegun() { cuts_.known = false; }
-  void OnFloorLearned() { cuts_.known = true; }
+  void OnWriteBoundLearned() { cuts_.known = true; }
 
  private:
-  void SetCut(uint64_t cut);
-  void RaiseForgotten(uint64_t cut);
-  void RaiseHighest(uint64_t cut) { cuts_.highest = std::max(cuts_.highest, cut); }
-  void RaiseFloor(uint64_t timestamp) { cuts_.heard_of = std::max(cuts_.heard_of, timestamp); }
+  void SetCut(Timestamp cut);
+  void RaiseForgotten(Timestamp cut);
+  void RaiseHighest(Timestamp cut) { cuts_.highest = std::max(cuts_.highest, cut); }
+  void RaiseWriteBound(Timestamp timestamp) { cuts_.heard_of = std::max(cuts_.heard_of, timestamp); }
 
   Cuts cuts_;
-  std::map<NodeId, uint64_t> peer_cuts_;  // Unlike in MemberReports, an entry outlasts the link to its peer.
+  std::map<NodeId, Timestamp> peer_cuts_;  // Unlike in MemberReports, an entry outlasts the link to its peer.
 };
 
 }  // namespace gyre

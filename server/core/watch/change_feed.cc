@@ -31,7 +31,7 @@ absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const Chan
 
 }  // namespace
 
-void ChangeFeed::Ask(const Turn& turn, Poller poller, ChangesCall call, Micros deadline) {
+void ChangeFeed::Ask(const Turn& turn, Poller poller, ChangesCall call, Instant deadline) {
   if (poller.relay) call.relay = false;  // A poll makes one hop at most.
   if (call.relay && call.node && call.node != turn.self)
     return Relay(turn, poller, std::move(call), deadline);
@@ -66,11 +66,11 @@ void ChangeFeed::Ask(const Turn& turn, Poller poller, ChangesCall call, Micros d
         absl::ResourceExhaustedError("1,024 watchers wait at node " + ToString(turn.self) +
                                      " already, its limit; let fewer watchers share wider prefixes"));
   }
-  const Micros until = turn.now.steady + Millis(std::min(asked.wait_ms, ChangesCall::kWaitMsMax));
+  const Instant until = turn.now.steady + Millis(std::min(asked.wait_ms, ChangesCall::kWaitMsMax));
   waiting_.Add(std::move(question), std::min(until, deadline));
 }
 
-void ChangeFeed::Relay(const Turn& turn, Poller poller, ChangesCall call, Micros deadline) {
+void ChangeFeed::Relay(const Turn& turn, Poller poller, ChangesCall call, Instant deadline) {
   // Only the named node may end a watch by saying that its keyspace is gone: this may be another cluster.
   if (const absl::Status known = WatchedKeyspace(turn, call).status(); !known.ok())
     return Refuse(turn, poller, absl::UnavailableError(known.message()));
@@ -98,7 +98,8 @@ void ChangeFeed::Cancel(const Turn& turn, Poller poller) {
 ChangeFeed::Watched& ChangeFeed::Open(const Turn& turn, uint32_t keyspace) {
   const auto [place, is_new] = watched_.try_emplace(keyspace);
   Watched& watched = place->second;
-  if (is_new) watched.id = (ids_.Next() + static_cast<uint64_t>(turn.now.steady.value)) | 1;
+  if (is_new)
+    watched.id = (ids_.Next() + static_cast<uint64_t>(turn.now.steady.time_since_epoch().count())) | 1;
   watched.asked_at = turn.now.steady;
   return watched;
 }
@@ -129,8 +130,8 @@ ChangesResult ChangeFeed::Read(const Watched& watched, const ChangesCall& call, 
 }
 
 void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResult result) const {
-  const uint64_t now_ms = std::max({turn.time_ms, MillisOfCounter(replica_.watermarks().timestamp_floor())});
-  result.newest_counter = CounterOfMillis(now_ms + clock_.drift_ms);
+  const uint64_t now_ms = std::max({turn.time_ms, replica_.watermarks().write_bound().millis()});
+  result.newest_counter = Timestamp::FromMillis(now_ms + clock_.drift_ms);
   result.cut_of_all = replica_.cuts().forgotten;
   if (question.call.sources_version < sources_version_) {
     const KeyspaceSpec& keyspace = *turn.view()->Keyspace(question.keyspace);

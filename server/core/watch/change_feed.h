@@ -29,7 +29,7 @@ struct WatchNumbers {
 // A value of its Node. Not thread-safe.
 class ChangeFeed {
  public:
-  static constexpr Micros kListKept = Seconds(600);  // after its last question
+  static constexpr Duration kListKept = Seconds(600);  // after its last question
   static constexpr size_t kReplyKeysMax = 1000;
   static constexpr size_t kReplyBytesMax = 64 << 10;  // the key that reaches this is the last
 
@@ -43,7 +43,7 @@ class ChangeFeed {
         relay_(router) {}
 
   // Answers `poller` once, by `deadline` at the latest.
-  void Ask(const Turn& turn, Poller poller, ChangesCall call, Micros deadline);
+  void Ask(const Turn& turn, Poller poller, ChangesCall call, Instant deadline);
   // Answers a poll that was never passed to Ask.
   static void Refuse(const Turn& turn, Poller poller, absl::Status why);
   // Frees the place of a poll that still waits. A client gets CANCELLED, and a peer no answer.
@@ -58,7 +58,7 @@ class ChangeFeed {
 
   // To be called in each turn of the lane.
   void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const {
+  std::optional<Instant> next_deadline() const {
     return Earlier(waiting_.next_deadline(), relay_.next_deadline());
   }
 
@@ -68,7 +68,7 @@ class ChangeFeed {
   using Question = WaitingQuestions::Question;
   struct Watched {
     uint64_t id = 0;
-    Micros asked_at;
+    Instant asked_at;
     ChangeList list;
   };
   // A thousand watchers may ask at once. These bound the time and the memory that they take from one turn.
@@ -78,7 +78,7 @@ class ChangeFeed {
     size_t bytes = 4 << 20;
   };
 
-  void Relay(const Turn& turn, Poller poller, ChangesCall call, Micros deadline);
+  void Relay(const Turn& turn, Poller poller, ChangesCall call, Instant deadline);
   Watched& Open(const Turn& turn, uint32_t keyspace);
   bool IsNews(const RowCommit& row) const;
   ChangesResult Read(const Watched& watched, const ChangesCall& call, ListPosition from);
@@ -96,7 +96,7 @@ class ChangeFeed {
   WaitingQuestions waiting_;             // each is at the end of its list: no later entry is for it
   Allowance allowance_;
   uint64_t sources_version_ = 0;
-  Micros sweep_at_;
+  Instant sweep_at_;
   WatchNumbers numbers_;
 };
 

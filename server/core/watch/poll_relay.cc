@@ -19,17 +19,17 @@ absl::Status NoLinkForPoll(const Turn& turn, NodeId node) {
 
 }  // namespace
 
-void PollRelay::Begin(const Turn& turn, Ticket ticket, ChangesCall call, Micros deadline) {
+void PollRelay::Begin(const Turn& turn, Ticket ticket, ChangesCall call, Instant deadline) {
   const NodeId node = call.node;
   if (!turn.Up(node)) return turn.out.replies.push_back({ticket, {.status = NoLinkForPoll(turn, node)}});
-  const Micros wait = Millis(std::min(call.wait_ms, ChangesCall::kWaitMsMax));
-  const Micros left = std::clamp(deadline - turn.now.steady, Micros{}, wait + kAnswerTime);
+  const Duration wait = Millis(std::min(call.wait_ms, ChangesCall::kWaitMsMax));
+  const Duration left = std::clamp(deadline - turn.now.steady, Duration(), wait + kAnswerTime);
   const OpId op = ids_.Next();
   const Poll& poll = polls_[op] = {ticket, node, turn.now.steady + left};
   by_ticket_[ticket] = op;
   by_deadline_.emplace(poll.deadline, op);
   // A tenth of the time is left for the answer's way back.
-  turn.Send(node, op, peer::Forward{std::move(call), Micros{left.value - left.value / 10}});
+  turn.Send(node, op, peer::Forward{std::move(call), left - left / 10});
 }
 
 void PollRelay::OnForwardReply(const Turn& turn, NodeId from, OpId op, CallResult& result) {
@@ -63,7 +63,7 @@ void PollRelay::Tick(const Turn& turn) {
   }
 }
 
-std::optional<Micros> PollRelay::next_deadline() const {
+std::optional<Instant> PollRelay::next_deadline() const {
   return by_deadline_.empty() ? std::nullopt : std::optional(by_deadline_.begin()->first);
 }
 

@@ -7,7 +7,7 @@ WaitingQuestions::Subject WaitingQuestions::SubjectOf(const Question& question) 
   return {question.keyspace, question.call.whole_key, question.call.prefix};
 }
 
-void WaitingQuestions::Add(Question question, Micros until) {
+void WaitingQuestions::Add(Question question, Instant until) {
   Remove(question.poller);
   const Id id = {until, ++added_};
   by_poller_[question.poller] = id;
@@ -36,7 +36,7 @@ WaitingQuestions::Question WaitingQuestions::Take(Id id) {
 std::vector<WaitingQuestions::Question> WaitingQuestions::TakeFor(uint32_t keyspace, std::string_view key) {
   std::vector<Id> ids;
   const auto find = [&](const Subject& subject) {
-    auto each = by_subject_.lower_bound({subject, {Micros{INT64_MIN}, 0}});
+    auto each = by_subject_.lower_bound({subject, {Instant::min(), 0}});
     for (; each != by_subject_.end() && each->first == subject; ++each) ids.push_back(each->second);
   };
   find({keyspace, true, key});
@@ -50,14 +50,14 @@ std::vector<WaitingQuestions::Question> WaitingQuestions::TakeFor(uint32_t keysp
   return taken;
 }
 
-std::vector<WaitingQuestions::Question> WaitingQuestions::TakeDue(Micros time) {
+std::vector<WaitingQuestions::Question> WaitingQuestions::TakeDue(Instant time) {
   std::vector<Question> taken;
   while (!by_time_.empty() && by_time_.begin()->first.first <= time)
     taken.push_back(Take(by_time_.begin()->first));
   return taken;
 }
 
-std::optional<Micros> WaitingQuestions::next_deadline() const {
+std::optional<Instant> WaitingQuestions::next_deadline() const {
   return by_time_.empty() ? std::nullopt : std::optional(by_time_.begin()->first.first);
 }
 

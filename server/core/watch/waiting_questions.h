@@ -30,20 +30,20 @@ class WaitingQuestions {
   };
 
   // Replaces a question of the same poller, because a peer's message may come twice.
-  void Add(Question question, Micros until);
+  void Add(Question question, Instant until);
   // False if no question of that poller waits.
   bool Remove(Poller poller);
   // Those that ask for this key.
   std::vector<Question> TakeFor(uint32_t keyspace, std::string_view key);
   // Those that wait until `time` at most.
-  std::vector<Question> TakeDue(Micros time);
-  std::vector<Question> TakeAll() { return TakeDue({INT64_MAX}); }
+  std::vector<Question> TakeDue(Instant time);
+  std::vector<Question> TakeAll() { return TakeDue(Instant::max()); }
 
   size_t size() const { return by_time_.size(); }
-  std::optional<Micros> next_deadline() const;
+  std::optional<Instant> next_deadline() const;
 
  private:
-  using Id = std::pair<Micros, uint64_t>;                        // until when, and a serial number
+  using Id = std::pair<Instant, uint64_t>;                       // until when, and a serial number
   using Subject = std::tuple<uint32_t, bool, std::string_view>;  // keyspace, whole_key, prefix
 
   static Subject SubjectOf(const Question& question);

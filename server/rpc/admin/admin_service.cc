@@ -154,7 +154,7 @@ grpc::ServerUnaryReactor* AdminService::DropKeyspace(grpc::CallbackServerContext
 // Ends the call when the lane answers what `ask` makes; `fill` makes the reply then.
 grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* context, int64_t timeout_ms_max,
                                                std::function<void()> fill,
-                                               const std::function<Input(Ticket, Micros deadline)>& ask) {
+                                               const std::function<Input(Ticket, Instant deadline)>& ask) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   const auto place = unary_->Add(
       [reactor, fill = std::move(fill)](const CallResult& result) {
@@ -163,7 +163,7 @@ grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* cont
       },
       false);
   if (place) {
-    const Micros deadline =
+    const Instant deadline =
         backend_.clock.Read().steady + ServerTimeout(MillisLeft(context->deadline()), timeout_ms_max);
     backend_.inbox.Push(ask(Calls::TicketFor(unary_number_, *place), deadline));
   } else {
@@ -187,7 +187,7 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
   constexpr int64_t kYearMs = int64_t{365} * 24 * 3600 * 1000;
   return OnLane(
       context, kYearMs, [this, reply] { FillRepair(backend_.lane_stats.Read(), *reply); },
-      [range](Ticket ticket, Micros deadline) { return RepairNow{ticket, deadline, range}; });
+      [range](Ticket ticket, Instant deadline) { return RepairNow{ticket, deadline, range}; });
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeDump(grpc::CallbackServerContext* context,
@@ -244,7 +244,7 @@ grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* conte
   }
   return OnLane(
       context, kTimeoutMsMax, [this, reply] { FillHints(backend_.lane_stats.Read(), *reply); },
-      [](Ticket ticket, Micros deadline) { return AwaitHints{ticket, deadline}; });
+      [](Ticket ticket, Instant deadline) { return AwaitHints{ticket, deadline}; });
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* context,
@@ -252,7 +252,7 @@ grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* c
                                                   v1::NodeStatsReply* reply) {
   reply->set_node(ToString(backend_.self));
   backend_.stats(*request, *reply);
-  const Micros now = backend_.clock.Read().steady;
+  const Instant now = backend_.clock.Read().steady;
   const std::shared_ptr<const View> view = backend_.state.view();
   const auto exists = [&](const std::string& keyspace) {
     return view != nullptr && FindKeyspace(*view, keyspace).ok();

@@ -11,7 +11,7 @@
 
 namespace gyre {
 
-constexpr Micros kChangeTimeout = Seconds(4);  // of the members or of a keyspace
+constexpr Duration kChangeTimeout = Seconds(4);  // of the members or of a keyspace
 
 class AdminService : public v1::Admin::CallbackService {
  public:
@@ -105,7 +105,7 @@ class AdminService : public v1::Admin::CallbackService {
                                    v1::KeyspaceReply* reply);
   grpc::ServerUnaryReactor* OnLane(grpc::CallbackServerContext* context, int64_t timeout_ms_max,
                                    std::function<void()> fill,
-                                   const std::function<Input(Ticket, Micros deadline)>& ask);
+                                   const std::function<Input(Ticket, Instant deadline)>& ask);
   // admin_service_sums.cc
   struct Digesting;
   void QueueStep(const std::shared_ptr<Digesting>& digesting);

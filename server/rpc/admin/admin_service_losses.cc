@@ -12,7 +12,7 @@ namespace gyre {
 namespace {
 
 // Long enough for a node that has just lost its store to take part in a unanimous round.
-constexpr Micros kPartingTimeout = Seconds(10);
+constexpr Duration kPartingTimeout = Seconds(10);
 
 void FromFarewell(const Farewell& from, v1::GiveUpReply& to) {
   for (const NodeId node : from.given_up) to.add_given_up(ToString(node));

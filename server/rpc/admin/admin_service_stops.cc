@@ -27,7 +27,7 @@ grpc::ServerUnaryReactor* PassStopRequest(Backend& backend, grpc::CallbackServer
 
 grpc::ServerUnaryReactor* AdminService::ClaimStop(grpc::CallbackServerContext* context,
                                                   const v1::ClaimStopRequest* request, v1::ClaimStopReply*) {
-  constexpr uint64_t kLastsMsMax = StopRequest::kLastsMax.value / 1000;
+  constexpr uint64_t kLastsMsMax = WholeMillis(StopRequest::kLastsMax);
   if (!IsNodeName(request->holder())) {
     return Finished(context, absl::InvalidArgumentError("holder must be 1 to 64 letters, digits, '-', '_' or "
                                                         "'.', and begin with a letter or digit"));

@@ -118,9 +118,10 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   const bool full = absl::IsNotFound(snapshot_->Get(Table::kMeta, kMetaFilling).status());
   head.set_filling(!full);
   if (marks.ok() && full && !before.moving() && !after.moving() && after.view == before.view) {
-    head.set_stable_cut(marks->cut);
+    head.set_stable_cut(marks->cut.bits());
     const absl::StatusOr<std::string> stored = snapshot_->Get(Table::kMeta, kMetaCutOfAll);
-    head.set_cut_of_all(stored.ok() ? DecodeCutOfAll(*stored).value_or(CutMarks{}).all : 0);
+    const CutMarks of_all = stored.ok() ? DecodeCutOfAll(*stored).value_or(CutMarks{}) : CutMarks{};
+    head.set_cut_of_all(of_all.all.bits());
     FillComplete(*view_, head);
   }
   absl::MutexLock lock(&mutex_);
@@ -301,8 +302,8 @@ bool BackupSession::WaitToWrite() {
 
 // Waits until so many bytes more are within the rate. False when the caller is gone.
 bool BackupSession::Pace(size_t bytes) {
-  const Micros now = backend_.clock.Read().steady;
-  const Micros at = std::max(next_at_, now);
+  const Instant now = backend_.clock.Read().steady;
+  const Instant at = std::max(next_at_, now);
   next_at_ = at + TimeAtRate(bytes, std::max<uint64_t>(kBytesPerSecondMin,
                                                        backend_.lane_stats.Read().headroom_bytes_per_second));
   backend_.inbox.Push(BulkDone{bytes});
@@ -311,7 +312,7 @@ bool BackupSession::Pace(size_t bytes) {
       absl::Condition(
           +[](BackupSession* self) ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->ended_; },
           this),
-      absl::Microseconds((at - now).value));
+      absl::FromChrono(at - now));
 }
 
 void BackupSession::OnWriteDone(bool ok) {

@@ -68,7 +68,7 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
   const std::shared_ptr<BackupHold> hold_ = std::make_shared<BackupHold>();
   bool begun_ = false;  // the thread runs, or ran
   std::thread thread_;
-  Micros next_at_ = {};
+  Instant next_at_ = {};
 
   absl::Mutex mutex_;
   std::optional<absl::Status> requests_ ABSL_GUARDED_BY(mutex_);  // how they ended

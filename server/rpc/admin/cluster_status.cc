@@ -95,12 +95,12 @@ void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {
 }  // namespace
 
 ClusterStatistics StatisticsOf(const Outlook& outlook) {
-  const Micros now = outlook.clock.Read().steady;
+  const Instant now = outlook.clock.Read().steady;
   return StatisticsFrom(
       outlook.state.layouts(), *outlook.state.known(), outlook.state.steps(), [&](NodeId node) {
         const Liveness liveness = LivenessOf(outlook, node);
         const bool up = liveness.state == Liveness::State::kUp;
-        const std::optional<Micros> heard = outlook.state.heard(node);
+        const std::optional<Instant> heard = outlook.state.heard(node);
         return Sight{.up = up,
                      .suspected = !up && !liveness.unlinked_for && liveness.disk_stall.empty(),
                      .silent_for = heard ? std::optional(now - *heard) : std::nullopt};
@@ -118,13 +118,13 @@ ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
   };
   // Nodes that are cut off together are suspected some rounds of gossip apart. In between, a majority may
   // seem to be left.
-  constexpr Micros kQuiet = Millis(800);
+  constexpr Duration kQuiet = Millis(800);
   const auto now = [&] { return outlook.clock.Read().steady; };
-  const Micros end = now() + Liveness::kCutAfter + kQuiet;
-  Micros quiet_at;
+  const Instant end = now() + Liveness::kCutAfter + kQuiet;
+  Instant quiet_at;
   ClusterStatistics statistics = StatisticsOf(outlook);
   while ((std::ranges::any_of(statistics, may_have_stopped) || now() < quiet_at) && now() < end) {
-    outlook.state.AwaitNews(absl::Milliseconds(200));
+    outlook.state.AwaitNews(Millis(200));
     const auto before = alive(statistics);
     statistics = StatisticsOf(outlook);
     if (alive(statistics) < before) quiet_at = now() + kQuiet;
@@ -143,7 +143,7 @@ absl::Status AwaitNewcomers(const Outlook& outlook, const MemberChanges& changes
            !Predates(feature::kServing, known->at(node).facts.version) &&
            LivenessOf(outlook, node).state == Liveness::State::kUp;
   };
-  const Micros end = outlook.clock.Read().steady + Seconds(3);
+  const Instant end = outlook.clock.Read().steady + Seconds(3);
   for (const MemberChanges::Newcomer& newcomer : newcomers) {
     while (is_outside(newcomer.node)) {
       if (outlook.clock.Read().steady >= end) {
@@ -153,7 +153,7 @@ absl::Status AwaitNewcomers(const Outlook& outlook, const MemberChanges& changes
             "that it has formed its own, restart it with an empty data directory, and without "
             "cluster.bootstrap_expect = 1");
       }
-      outlook.state.AwaitNews(absl::Milliseconds(200));
+      outlook.state.AwaitNews(Millis(200));
     }
   }
   return absl::OkStatus();

@@ -37,7 +37,7 @@ class Planner {
     NameThisThread("planner");
     std::vector<std::function<void()>> jobs;
     for (bool open = true; open;) {
-      open = jobs_.Drain(absl::InfiniteDuration(), jobs);
+      open = jobs_.Drain(Seconds(3600), jobs);
       for (const std::function<void()>& job : jobs) job();
       jobs.clear();
     }

@@ -51,7 +51,7 @@ void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrFi
     to.set_value(std::move(value.value));
     to.set_dot(ToString(value.dot));
     to.set_expires_at_ms(value.expires_ms);
-    if (value.dot.actor == kRegisterActor) to.set_version(value.dot.counter);
+    if (value.dot.actor == kRegisterActor) to.set_version(value.dot.counter.bits());
   }
 }
 
@@ -92,8 +92,9 @@ void FromAttempt(const auto& call, auto& request) {
 GetResult ToGet(v1::GetReply& reply) {
   GetResult get = {.context = std::move(*reply.mutable_context()), .now_ms = reply.now_ms()};
   for (v1::Value& value : *reply.mutable_values()) {
-    get.values.push_back(
-        {std::move(*value.mutable_value()), {kRegisterActor, value.version()}, value.expires_at_ms()});
+    get.values.push_back({std::move(*value.mutable_value()),
+                          {kRegisterActor, Timestamp(value.version())},
+                          value.expires_at_ms()});
   }
   return get;
 }
@@ -103,8 +104,8 @@ ChangesResult ToChanges(v1::ChangesReply& reply) {
                           .gap = reply.gap(),
                           .overrun = reply.overrun(),
                           .at_end = reply.at_end(),
-                          .newest_counter = reply.newest_counter(),
-                          .cut_of_all = reply.cut_of_all()};
+                          .newest_counter = Timestamp(reply.newest_counter()),
+                          .cut_of_all = Timestamp(reply.cut_of_all())};
   for (std::string& key : *reply.mutable_keys()) result.keys.push_back(std::move(key));
   if (!reply.has_sources()) return result;
   const v1::ChangesReply::Sources& sources = reply.sources();
@@ -416,8 +417,8 @@ void FromResult(ChangesResult&& result, uint64_t layout_epoch, v1::ChangesReply&
   reply.set_gap(result.gap);
   reply.set_overrun(result.overrun);
   reply.set_at_end(result.at_end);
-  reply.set_newest_counter(result.newest_counter);
-  reply.set_cut_of_all(result.cut_of_all);
+  reply.set_newest_counter(result.newest_counter.bits());
+  reply.set_cut_of_all(result.cut_of_all.bits());
   reply.set_layout_epoch(layout_epoch);
   if (result.sources == nullptr) return;
   v1::ChangesReply::Sources& sources = *reply.mutable_sources();

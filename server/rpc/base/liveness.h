@@ -16,13 +16,13 @@ struct Liveness {
     kDown,     // neither
   };
   State state = State::kDown;  // only who is up is asked anything
-  Micros lasting;              // for how long it has been up, or has not been
+  Duration lasting = {};       // for how long it has been up, or has not been
   // For how long it has had no link without being suspected. A member that has stopped is suspected before
   // this reaches kCutAfter.
-  std::optional<Micros> unlinked_for = {};
+  std::optional<Duration> unlinked_for = {};
   // What it says on its link while its disk stalls. It is alive then, even if its gossip has stopped.
   std::string disk_stall = {};
-  static constexpr Micros kCutAfter = Seconds(4);
+  static constexpr Duration kCutAfter = Seconds(4);
 };
 
 }  // namespace gyre

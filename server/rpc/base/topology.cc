@@ -41,7 +41,7 @@ void NameRegions(const Layout& layout, v1::Topology& topology) {
 }
 
 // Nodes that are no members are told of in few rounds.
-constexpr Micros kUnheardAfter = Seconds(10);
+constexpr Duration kUnheardAfter = Seconds(10);
 
 }  // namespace
 
@@ -50,9 +50,9 @@ Liveness LivenessOf(const Outlook& outlook, NodeId id) {
   const auto is_linked = [&] { return layouts.HasMember(id) || layouts.WasRemoved(id); };
   if (layouts.GaveUp(id)) return {};
   if (id == outlook.self || (layouts.view != nullptr && is_linked())) return outlook.liveness(id);
-  const std::optional<Micros> heard = outlook.state.heard(id);
+  const std::optional<Instant> heard = outlook.state.heard(id);
   if (!heard) return {};
-  const Micros age = outlook.clock.Read().steady - *heard;
+  const Duration age = outlook.clock.Read().steady - *heard;
   return {.state = age < kUnheardAfter ? Liveness::State::kUp : Liveness::State::kDown, .lasting = age};
 }
 
@@ -60,7 +60,7 @@ void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::
   node.set_id(ToString(id));
   const Liveness liveness = LivenessOf(outlook, id);
   node.set_state(StateOf(liveness.state));
-  node.set_state_ms(static_cast<uint64_t>(liveness.lasting.value / 1000));
+  node.set_state_ms(static_cast<uint64_t>(WholeMillis(liveness.lasting)));
   if (info == nullptr) return;
   node.set_name(info->name);
   node.set_machine(info->machine.name);

@@ -164,7 +164,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
   v1::TopologyReply wire;
   if (asked.ping()) {
     // A node is of no use to a client if only gRPC's threads respond.
-    constexpr absl::Duration kStalledTurn = absl::Milliseconds(100);
+    constexpr Duration kStalledTurn = Millis(100);
     if (backend_.inbox.turn_age() > kStalledTurn)
       return Finished(context, absl::UnavailableError("this node's event loop is stalled; ask another node"));
     *reply = Serialize(wire);

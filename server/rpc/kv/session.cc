@@ -203,7 +203,7 @@ void Session::DropCalls() {
 void Session::GiveUpStalled() {
   {
     const absl::MutexLock lock(&mutex_);
-    const Micros patience = kStalled + Seconds(static_cast<int64_t>(written_bytes_ / kBytesPerSecondLeast));
+    const Duration patience = kStalled + Seconds(static_cast<int64_t>(written_bytes_ / kBytesPerSecondLeast));
     if (finished_ || !writing_ || backend_.clock.Read().steady - written_at_ < patience) return;
     cancelling_ = true;  // the context lives at least until this is over
   }

@@ -38,7 +38,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   // A reply that is larger is dropped, and its call fails, while too many wait for their clients.
   static constexpr size_t kSmallReplyBytes = 16 << 10;
   // Whoever takes longer for a message is away, and what it asked for is in the way of others.
-  static constexpr Micros kStalled = Seconds(10);
+  static constexpr Duration kStalled = Seconds(10);
   static constexpr size_t kBytesPerSecondLeast = 64 << 10;
 
   Session(Backend& backend, grpc::CallbackServerContext* context) : backend_(backend), context_(context) {}
@@ -74,7 +74,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   std::deque<Outgoing> outgoing_ ABSL_GUARDED_BY(mutex_);
   grpc::ByteBuffer written_ ABSL_GUARDED_BY(mutex_);  // while writing_
   size_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  Micros written_at_ ABSL_GUARDED_BY(mutex_);
+  Instant written_at_ ABSL_GUARDED_BY(mutex_);
   absl::Status end_ ABSL_GUARDED_BY(mutex_);  // what the client is told last
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool reading_ ABSL_GUARDED_BY(mutex_) = true;  // a read is under way, or what it brought is looked at

@@ -55,7 +55,7 @@ absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
   peer::FetchPageReply reply = {.code = static_cast<absl::StatusCode>(from.code()),
                                 .complete = from.complete(),
                                 .skipped = from.skipped(),
-                                .cut = from.cut(),
+                                .cut = Timestamp(from.cut()),
                                 .contested = {from.contested().begin(), from.contested().end()},
                                 .expects_hints = from.expects_hints()};
   if (!std::ranges::is_sorted(reply.contested)) return Refused("contested rows are not in order");
@@ -101,19 +101,40 @@ absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
   if (static_cast<size_t>(from.rows_size()) > ScanCall::kRowsMax) return Refused("too many rows to compare");
   to.give_only = from.give_only();
   to.quick = from.quick();
-  to.newer_than = from.newer_than();
+  to.newer_than = Timestamp(from.newer_than());
   to.rows.reserve(static_cast<size_t>(from.rows_size()));
   for (v1::RowDigest& row : *from.mutable_rows()) {
     const std::string& last = to.rows.empty() ? to.after : to.rows.back().row_key;
     if (!GoodRowKey(row.row_key()) || row.row_key() <= last || row.row_key() >= to.end) {
       return Refused("rows to compare are not in order");
     }
-    to.rows.push_back({std::move(*row.mutable_row_key()), {row.hash_high(), row.hash_low()}, row.newest()});
+    to.rows.push_back(
+        {std::move(*row.mutable_row_key()), {row.hash_high(), row.hash_low()}, Timestamp(row.newest())});
   }
   return to;
 }
 
 uint8_t ToWitnesses(uint32_t count) { return static_cast<uint8_t>(std::min<uint32_t>(count, UINT8_MAX)); }
+
+// On the wire, the fields that are set tell a read, a prepare and an accept apart.
+peer::Propose::Request ToPaxosRequest(v1::Propose& asked, const v1::Offer* offer) {
+  const peer::Room room =
+      asked.room() == static_cast<uint32_t>(peer::Room::kDeletes) ? peer::Room::kDeletes : peer::Room::kPuts;
+  RecordBytes record = ToRecord(std::move(*asked.mutable_record()));
+  if (offer != nullptr) {
+    return peer::Offer{.ballot = Timestamp(asked.ballot()),
+                       .base = Timestamp(asked.known()),
+                       .record = std::move(record),
+                       .room = room,
+                       .token = offer->token(),
+                       .cut = Timestamp(offer->cut())};
+  }
+  if (record != nullptr) return peer::Accept{std::move(record), room};
+  if (asked.ballot() != 0)
+    return peer::Prepare{
+        .ballot = Timestamp(asked.ballot()), .known = Timestamp(asked.known()), .room = room};
+  return peer::Read{Timestamp(asked.known())};
+}
 
 }  // namespace
 
@@ -137,7 +158,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body = peer::StoreRow{
           std::move(*store.mutable_row_key()),
           ToRecord(std::move(*store.mutable_record())),
-          store.cut(),
+          Timestamp(store.cut()),
           NodeId{store.hint_for()},
           store.repair(),
           store.return_more(),
@@ -151,7 +172,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       auto& rows = *from.mutable_store_page()->mutable_rows();
       if (rows.empty() || static_cast<size_t>(rows.size()) > PutPageCall::kRowsMax)
         return Refused("a page to store has no rows, or too many");
-      peer::StorePage page = {.cut = from.store_page().cut()};
+      peer::StorePage page = {.cut = Timestamp(from.store_page().cut())};
       if (absl::Status status = ToRows(rows, page.rows); !status.ok()) return status;
       message.body = std::move(page);
       return message;
@@ -180,7 +201,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body =
           peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
                            ToRecord(std::move(*reply.mutable_record())),
-                           reply.cut(),
+                           Timestamp(reply.cut()),
                            reply.replaced(),
                            reply.memory_ms(),
                            reply.expects_hints(),
@@ -202,7 +223,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                      page.of_partition(),
                                      page.reverse(),
                                      page.without_values(),
-                                     /*newer_than=*/0,
+                                     /*newer_than=*/Timestamp(),
                                      page.tells_contested(),
                                      std::move(*page.mutable_key_prefix())};
       return message;
@@ -249,30 +270,30 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
         return Refused("too many rows wanted");
       for (std::string& row_key : *reply.mutable_wanted()) to.wanted.push_back(std::move(row_key));
       if (absl::Status status = ToRows(*reply.mutable_rows(), to.rows); !status.ok()) return status;
-      to.cut = reply.cut();
+      to.cut = Timestamp(reply.cut());
       message.body = std::move(to);
       return message;
     }
     case v1::PeerMessage::kCutState: {
       const v1::CutState& state = from.cut_state();
-      if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
-                    state.kept_cut()}) > kCounterMax ||
+      if (Timestamp(std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
+                              state.kept_cut()})) > kTimestampMax ||
           std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000,
-                    state.checked_least_ms(), state.checked_most_ms()}) > MillisOfCounter(kCounterMax)) {
+                    state.checked_least_ms(), state.checked_most_ms()}) > kTimestampMax.millis()) {
         return Refused("a counter or a clock is out of range");
       }
       message.body = peer::Heartbeat{
-          {.ready = state.ready(),
-           .confirmed = state.confirmed(),
-           .exchanged = state.exchanged(),
-           .cut = state.cut(),
-           .gc_watermark = state.all(),
+          {.ready = Timestamp(state.ready()),
+           .confirmed = Timestamp(state.confirmed()),
+           .exchanged = Timestamp(state.exchanged()),
+           .cut = Timestamp(state.cut()),
+           .gc_watermark = Timestamp(state.all()),
            .incomplete = state.filling(),
-           .kept_cut = state.kept_cut()},
+           .kept_cut = Timestamp(state.kept_cut())},
           {.wall_ms = state.wall_ms(),
-           .steady = {static_cast<int64_t>(state.steady_us())},
-           .echo = {static_cast<int64_t>(state.echo_us())},
-           .ahead = state.ahead(),
+           .steady = Instant(Duration(static_cast<int64_t>(state.steady_us()))),
+           .echo = Instant(Duration(static_cast<int64_t>(state.echo_us()))),
+           .ahead = Timestamp(state.ahead()),
            .checked_least_ms = state.checked_least_ms(),
            .checked_most_ms = state.checked_most_ms()},
           {.stopping = state.stopping(), .releases = state.releases(), .owes_hints = state.owes_hints()},
@@ -287,17 +308,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
           from.has_offer() ? *from.mutable_offer()->mutable_proposal() : *from.mutable_propose();
       if (from.has_offer() && (from.offer().token() == 0 || asked.ballot() == 0 || asked.record().empty()))
         return Refused("an offer lacks its token, its ballot or its record");
-      if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
+      if (!GoodRowKey(asked.row_key()) || Timestamp(asked.ballot()) > kBallotMax)
         return Refused("a proposal has no row key, or a ballot out of range");
-      message.body =
-          peer::Propose{std::move(*asked.mutable_row_key()),
-                        asked.ballot(),
-                        asked.known(),
-                        ToRecord(std::move(*asked.mutable_record())),
-                        asked.room() == static_cast<uint32_t>(peer::Room::kDeletes) ? peer::Room::kDeletes
-                                                                                    : peer::Room::kPuts,
-                        from.offer().token(),
-                        from.offer().cut()};
+      message.body = peer::Propose{std::move(*asked.mutable_row_key()),
+                                   ToPaxosRequest(asked, from.has_offer() ? &from.offer() : nullptr)};
       return message;
     }
     case v1::PeerMessage::kVote: {
@@ -305,17 +319,25 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       if (!vote.refused_offer().empty() && !GoodRowKey(vote.refused_offer()))
         return Refused("a vote refuses an offer for something that is no row key");
       const auto code = static_cast<absl::StatusCode>(vote.code());
-      message.body = peer::Vote{
-          VoteResultOf(code), vote.ballot(), ToRecord(std::move(*vote.mutable_record())), vote.cut(),
-          vote.counts(),      code,          std::move(*vote.mutable_refused_offer())};
+      message.body = peer::Vote{VoteResultOf(code),
+                                Timestamp(vote.ballot()),
+                                ToRecord(std::move(*vote.mutable_record())),
+                                Timestamp(vote.cut()),
+                                vote.counts(),
+                                code,
+                                std::move(*vote.mutable_refused_offer())};
       return message;
     }
     case v1::PeerMessage::kReach: {
       const v1::Reach& said = from.reach();
-      if (std::max(said.reach(), said.of_you()) > kBallotMax)
+      if (Timestamp(std::max(said.reach(), said.of_you())) > kBallotMax)
         return Refused("a promise bound is out of range");
-      message.body =
-          peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers(), said.token()};
+      message.body = peer::Reach{Timestamp(said.reach()),
+                                 Timestamp(said.of_you()),
+                                 said.votes(),
+                                 said.asks(),
+                                 said.answers(),
+                                 said.token()};
       return message;
     }
     case v1::PeerMessage::kCancelPoll:

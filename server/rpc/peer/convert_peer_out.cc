@@ -60,13 +60,13 @@ struct ToWire {
     question.set_end(std::move(from.end));
     question.set_give_only(from.give_only);
     question.set_quick(from.quick);
-    question.set_newer_than(from.newer_than);
+    question.set_newer_than(from.newer_than.bits());
     for (peer::RowDigest& row : from.rows) {
       v1::RowDigest& out = *question.add_rows();
       out.set_row_key(std::move(row.row_key));
       out.set_hash_high(row.hash.high);
       out.set_hash_low(row.hash.low);
-      out.set_newest(row.newest);
+      out.set_newest(row.newest.bits());
     }
   }
   void operator()(peer::CompareRowsReply& from) const {
@@ -75,55 +75,67 @@ struct ToWire {
     reply.set_covered_to(std::move(from.covered_to));
     for (std::string& row_key : from.wanted) reply.add_wanted(std::move(row_key));
     FromRows(from.rows, *reply.mutable_rows());
-    reply.set_cut(from.cut);
+    reply.set_cut(from.cut.bits());
   }
   void operator()(peer::Heartbeat& from) const {
     v1::CutState& state = *to.mutable_cut_state();
-    state.set_ready(from.cuts.ready);
-    state.set_confirmed(from.cuts.confirmed);
-    state.set_exchanged(from.cuts.exchanged);
-    state.set_cut(from.cuts.cut);
-    state.set_all(from.cuts.gc_watermark);
+    state.set_ready(from.cuts.ready.bits());
+    state.set_confirmed(from.cuts.confirmed.bits());
+    state.set_exchanged(from.cuts.exchanged.bits());
+    state.set_cut(from.cuts.cut.bits());
+    state.set_all(from.cuts.gc_watermark.bits());
     state.set_filling(from.cuts.incomplete);
-    state.set_kept_cut(from.cuts.kept_cut);
+    state.set_kept_cut(from.cuts.kept_cut.bits());
     state.set_wall_ms(from.clock.wall_ms);
-    state.set_steady_us(static_cast<uint64_t>(from.clock.steady.value));
-    state.set_echo_us(static_cast<uint64_t>(from.clock.echo.value));
-    state.set_ahead(from.clock.ahead);
+    state.set_steady_us(static_cast<uint64_t>(from.clock.steady.time_since_epoch().count()));
+    state.set_echo_us(static_cast<uint64_t>(from.clock.echo.time_since_epoch().count()));
+    state.set_ahead(from.clock.ahead.bits());
     state.set_checked_least_ms(from.clock.checked_least_ms);
     state.set_checked_most_ms(from.clock.checked_most_ms);
     state.set_stopping(from.notices.stopping);
     state.set_releases(from.notices.releases);
     state.set_owes_hints(from.notices.owes_hints);
     state.set_disk(static_cast<uint32_t>(from.condition.disk));
-    state.set_round_trip_ms(static_cast<uint32_t>(from.condition.round_trip.value / 1000));
+    state.set_round_trip_ms(static_cast<uint32_t>(WholeMillis(from.condition.round_trip)));
   }
 
   void operator()(peer::Propose& from) const {
-    if (from.is_offer()) {
-      to.mutable_offer()->set_token(from.token);
-      to.mutable_offer()->set_cut(from.cut);
-    }
-    v1::Propose& asked = from.is_offer() ? *to.mutable_offer()->mutable_proposal() : *to.mutable_propose();
+    const bool is_offer = std::holds_alternative<peer::Offer>(from.request);
+    v1::Propose& asked = is_offer ? *to.mutable_offer()->mutable_proposal() : *to.mutable_propose();
     asked.set_row_key(std::move(from.row_key));
-    asked.set_ballot(from.ballot);
-    asked.set_known(from.known);
-    asked.set_room(static_cast<uint32_t>(from.room));
-    if (from.record) asked.set_record(*from.record);
+    std::visit(Overloaded{[&](const peer::Read& read) { asked.set_known(read.known.bits()); },
+                          [&](const peer::Prepare& prepare) {
+                            asked.set_ballot(prepare.ballot.bits());
+                            asked.set_known(prepare.known.bits());
+                            asked.set_room(static_cast<uint32_t>(prepare.room));
+                          },
+                          [&](const peer::Accept& accept) {
+                            asked.set_record(*accept.record);
+                            asked.set_room(static_cast<uint32_t>(accept.room));
+                          },
+                          [&](const peer::Offer& offer) {
+                            asked.set_ballot(offer.ballot.bits());
+                            asked.set_known(offer.base.bits());
+                            asked.set_record(*offer.record);
+                            asked.set_room(static_cast<uint32_t>(offer.room));
+                            to.mutable_offer()->set_token(offer.token);
+                            to.mutable_offer()->set_cut(offer.cut.bits());
+                          }},
+               from.request);
   }
   void operator()(peer::Vote& from) const {
     v1::Vote& vote = *to.mutable_vote();
     vote.set_code(static_cast<uint32_t>(WireCodeOf(from)));
-    vote.set_ballot(from.ballot);
+    vote.set_ballot(from.ballot.bits());
     if (from.record) vote.set_record(*from.record);
-    vote.set_cut(from.cut);
+    vote.set_cut(from.cut.bits());
     vote.set_counts(from.counts);
     vote.set_refused_offer(std::move(from.refused_offer));
   }
   void operator()(peer::Reach& from) const {
     v1::Reach& said = *to.mutable_reach();
-    said.set_reach(from.reach);
-    said.set_of_you(from.of_you);
+    said.set_reach(from.reach.bits());
+    said.set_of_you(from.of_you.bits());
     said.set_votes(from.votes);
     said.set_asks(from.asks);
     said.set_answers(from.answers);
@@ -131,7 +143,7 @@ struct ToWire {
   }
   void operator()(peer::Forward& from) const {
     v1::ForwardCall& call = *to.mutable_forward();
-    call.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(from.timeout.value / 1000, 1)));
+    call.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(WholeMillis(from.timeout), 1)));
     std::visit(Overloaded{[&](PutCall& put) {
                             if (put.delta) return FromCall(std::move(put), *call.mutable_add());
                             FromCall(std::move(put), *call.mutable_put());
@@ -154,7 +166,7 @@ struct ToWire {
     v1::StoreRow& store = *to.mutable_store();
     store.set_row_key(std::move(from.row_key));
     FromRecord(from.record, *store.mutable_record());
-    store.set_cut(from.cut);
+    store.set_cut(from.cut.bits());
     store.set_hint_for(from.hint_for.value);
     store.set_repair(from.repair);
     store.set_return_more(from.return_more);
@@ -168,7 +180,7 @@ struct ToWire {
   }
   void operator()(peer::StorePage& from) const {
     FromRows(from.rows, *to.mutable_store_page()->mutable_rows());
-    to.mutable_store_page()->set_cut(from.cut);
+    to.mutable_store_page()->set_cut(from.cut.bits());
   }
   void operator()(peer::StoreReply& from) const {
     v1::StoreReply& reply = *to.mutable_store_reply();
@@ -189,7 +201,7 @@ struct ToWire {
     v1::FetchReply& reply = *to.mutable_fetch_reply();
     reply.set_code(static_cast<uint32_t>(from.code));
     FromRecord(from.record, *reply.mutable_record());
-    reply.set_cut(from.cut);
+    reply.set_cut(from.cut.bits());
     reply.set_replaced(from.replaced);
     reply.set_memory_ms(from.memory_ms);
     reply.set_witnesses(from.attempt.witnesses);
@@ -217,7 +229,7 @@ struct ToWire {
     reply.set_skipped(from.skipped);
     reply.mutable_contested()->Add(from.contested.begin(), from.contested.end());
     reply.set_expects_hints(from.expects_hints);
-    reply.set_cut(from.cut);
+    reply.set_cut(from.cut.bits());
     FromRows(from.rows, *reply.mutable_rows());
   }
 };
@@ -244,7 +256,7 @@ size_t WireBytes(const Message& message) {
   if (const auto* reply = std::get_if<peer::StoreReply>(&message.body))
     return kSmall + (reply->unseen ? reply->unseen->size() : 0);
   if (const auto* asked = std::get_if<peer::Propose>(&message.body)) {
-    return kSmall + asked->row_key.size() + (asked->record ? asked->record->size() : 0);
+    return kSmall + asked->row_key.size() + asked->record_bytes();
   }
   if (const auto* vote = std::get_if<peer::Vote>(&message.body))
     return kSmall + vote->refused_offer.size() + (vote->record ? vote->record->size() : 0);

@@ -48,7 +48,7 @@ void AppendField(int field, const std::string& value, std::string& bytes) {
 // The numeric fields of a store that a client waits for.
 uint8_t* WriteNumbers(const peer::StoreRow& store, uint8_t* at) {
   using Store = v1::StoreRow;
-  at = Wire::WriteFixed64ToArray(Store::kCutFieldNumber, store.cut, at);
+  at = Wire::WriteFixed64ToArray(Store::kCutFieldNumber, store.cut.bits(), at);
   if (store.check != peer::OrderCheck::kNone)
     at = Wire::WriteEnumToArray(Store::kCheckFieldNumber, static_cast<int>(store.check), at);
   const peer::Attempt& attempt = store.attempt;
@@ -118,7 +118,7 @@ void FrameWriter::AddStorePage(OpId op, const peer::StorePage& page) {
   for (const Row& row : page.rows) page_bytes += NestedBytes(RowBytes(row));
   uint8_t heads[kFieldHeadsBytesMax];
   uint8_t* const at = BeginMessage(op, v1::PeerMessage::kStorePageFieldNumber, page_bytes, heads);
-  AppendHeads(heads, Wire::WriteFixed64ToArray(v1::StorePage::kCutFieldNumber, page.cut, at), bytes_);
+  AppendHeads(heads, Wire::WriteFixed64ToArray(v1::StorePage::kCutFieldNumber, page.cut.bits(), at), bytes_);
   AppendRows(v1::StorePage::kRowsFieldNumber, page.rows, bytes_);
 }
 

@@ -11,12 +11,11 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kRetryFirst = Millis(50);
-constexpr Micros kRetryMost = Millis(1000);
+constexpr Duration kRetryFirst = Millis(50);
+constexpr Duration kRetryMost = Millis(1000);
 
-Micros RetryAfter(int failures) {
-  const int64_t wait = kRetryFirst.value << std::min(failures, 10);
-  return std::min(Micros{wait}, kRetryMost);
+Duration RetryAfter(int failures) {
+  return std::min(kRetryFirst * (1 << std::min(failures, 10)), kRetryMost);
 }
 
 std::string Refusal(const NodeInfoValue& info) {
@@ -32,7 +31,7 @@ PeerLinks::PeerLinks(NodeId self, Clock& clock, LaneInbox& inbox, PeerLink::Worl
 
 void PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
                        const std::vector<NodeId>& suspects) {
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   absl::MutexLock lock(&mutex_);
   if (stopped_) return;
   cluster_id_ = layouts.view->layout.cluster_id;
@@ -169,9 +168,9 @@ Liveness PeerLinks::LivenessOf(NodeId node) const {
   absl::MutexLock lock(&mutex_);
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return {};
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   Liveness liveness = {.state = peer->second.state, .lasting = now - peer->second.since};
-  if (const std::optional<Micros> since = peer->second.unlinked_since) liveness.unlinked_for = now - *since;
+  if (const std::optional<Instant> since = peer->second.unlinked_since) liveness.unlinked_for = now - *since;
   if (peer->second.link != nullptr) liveness.disk_stall = peer->second.link->disk_stall();
   return liveness;
 }
@@ -179,7 +178,7 @@ Liveness PeerLinks::LivenessOf(NodeId node) const {
 std::vector<NodeId> PeerLinks::CutFrom(const Layouts& layouts) const {
   std::vector<NodeId> nodes;
   if (layouts.view == nullptr || !layouts.HasMember(self_)) return nodes;
-  const Micros now = clock_.Read().steady;
+  const Instant now = clock_.Read().steady;
   const absl::MutexLock lock(&mutex_);
   for (const auto& [id, peer] : peers_) {
     if (peer.unlinked_since && now - *peer.unlinked_since >= Liveness::kCutAfter && layouts.HasMember(id))
@@ -204,9 +203,9 @@ size_t PeerLinks::WaitingBytes() const {
   return bytes;
 }
 
-Micros PeerLinks::IsolatedSinceStart() const {
+Duration PeerLinks::IsolatedSinceStart() const {
   const absl::MutexLock lock(&mutex_);
-  return expects_links_ && !was_linked_ ? clock_.Read().steady - started_ : Micros{};
+  return expects_links_ && !was_linked_ ? clock_.Read().steady - started_ : Duration();
 }
 
 void PeerLinks::StopLogging() {

@@ -45,7 +45,7 @@ class PeerLinks {
   size_t WaitingBytes() const;                // of messages that no link has written yet
   // The time since the start, if this node has had no link with any other member in all that time. Otherwise
   // zero, as it is for the only member and for a node that has yet to join.
-  Micros IsolatedSinceStart() const;
+  Duration IsolatedSinceStart() const;
 
   // Cancels all streams and waits for their end. Idempotent.
   void Stop();
@@ -63,7 +63,7 @@ class PeerLinks {
   struct Peer {
     std::string address;
     std::shared_ptr<PeerLink> link;
-    Micros retry_at;   // not before
+    Instant retry_at;  // not before
     int failures = 0;  // in a row
     int incoming = 0;  // links of the peer to this node; for a moment there may be two
     bool suspected = false;
@@ -71,14 +71,14 @@ class PeerLinks {
     Liveness::State state = Liveness::State::kSuspect;
     bool asked = false;  // the lane was told that it is up
     Liveness::State logged = Liveness::State::kSuspect;
-    Micros since;                          // it is up, or is not
-    std::optional<Micros> unlinked_since;  // while it is neither up nor suspected
+    Instant since;                          // it is up, or is not
+    std::optional<Instant> unlinked_since;  // while it is neither up nor suspected
   };
   static std::string Sentence(NodeId node, const Peer& peer);
 
   const NodeId self_;
   Clock& clock_;
-  const Micros started_;
+  const Instant started_;
   LaneInbox& inbox_;
   const PeerLink::World world_;
 

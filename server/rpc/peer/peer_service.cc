@@ -158,7 +158,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
         count <= LaneInbox::kBorrowedInputsMax ? frame_->ByteSizeLong() : 0;  // it visits each
     std::vector<Input> inputs;
     inputs.reserve(static_cast<size_t>(frame_->messages_size()) + 1);
-    const Micros now = backend_.clock.Read().steady;
+    const Instant now = backend_.clock.Read().steady;
     const auto& stored = frame_->stored();
     if (!stored.empty())
       inputs.push_back(Confirmations{from_, LayoutOf(*frame_), {stored.begin(), stored.end()}});

@@ -48,7 +48,8 @@ absl::Status MakeLargeBackup(const std::filesystem::path& path, double terabytes
   }
   absl::Status status;
   for (uint64_t i = 0; i < nodes && status.ok(); ++i) {
-    NodeManifest& node = manifest.nodes.emplace_back(NodeManifest{.id = ToHex(i + 1), .stable_cut = 1});
+    NodeManifest& node =
+        manifest.nodes.emplace_back(NodeManifest{.id = ToHex(i + 1), .stable_cut = Timestamp(1)});
     RunWriter writer(node, *store, manifest.generation.manifest);
     for (uint64_t range = 0; range < ranges; ++range) {
       if ((range + i) % nodes >= 3) continue;

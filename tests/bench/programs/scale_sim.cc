@@ -24,7 +24,7 @@ void Require(bool holds, const char* what) {
   std::exit(1);
 }
 
-double InSeconds(Micros time) { return static_cast<double>(time.value) / 1e6; }
+double InSeconds(Duration time) { return static_cast<double>(time.count()) / 1e6; }
 
 Layout LayoutOfSize(size_t size) {
   std::vector<FirstMember> members;
@@ -67,7 +67,7 @@ size_t BytesOf(std::vector<Message> batch) {
 }
 
 void MeasureIdle(CalmCluster& cluster) {
-  const auto cut = [&] { return cluster.core(0).replica().cuts().gc_watermark; };
+  const auto cut = [&] { return cluster.core(0).replica().cuts().gc_watermark.bits(); };
   Require(cluster.RunUntil([&] { return cut() != 0; }, Seconds(120)), "the stable cut does not rise");
   size_t messages = 0;
   size_t link_bytes = 0;
@@ -86,7 +86,7 @@ void MeasureIdle(CalmCluster& cluster) {
   std::vector<int64_t> ages_ms;
   for (int i = 0; i < kIdleSeconds; ++i) {
     cluster.Run(Seconds(1));
-    ages_ms.push_back(cluster.world().wall_ms() - static_cast<int64_t>(MillisOfCounter(cut())));
+    ages_ms.push_back(cluster.world().wall_ms() - static_cast<int64_t>(Timestamp(cut()).millis()));
   }
   cluster.on_frame = nullptr;
   cluster.on_control = nullptr;
@@ -100,7 +100,7 @@ void MeasureIdle(CalmCluster& cluster) {
 void MeasureJoin(CalmCluster& cluster) {
   const size_t newcomer = cluster.AddNode();
   cluster.Run(Seconds(2));
-  const Micros begun = cluster.world().now();
+  const Instant begun = cluster.world().now();
   MemberChanges changes;
   changes.add.push_back({.node = cluster.node(newcomer).id()});
   const std::shared_ptr<const View> base = cluster.control(0).layouts().view;
@@ -145,7 +145,7 @@ void MeasureNewDisk(CalmCluster& cluster, bool neighbour_is_away) {
   }
   cluster.Kill(absent);
   cluster.ReplaceDisk(0);
-  const Micros begun = cluster.world().now();
+  const Instant begun = cluster.world().now();
   Require(cluster.RunUntil([&] { return ServesWithout(cluster, cluster.node(absent).id()); }, Seconds(600)),
           "the new disk does not serve and vote where it should");
   std::printf(" %14.0f", InSeconds(cluster.world().now() - begun));

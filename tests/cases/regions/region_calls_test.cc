@@ -87,8 +87,7 @@ TEST(RegionCallsTest, ARestoreKeepsAValueThatHasNotCrossed) {
   cluster.Put(kW1, {.key = "cart", .value = "tea"});
   cluster.Run(Seconds(6));
   ASSERT_TRUE(cluster.OnDisk(kE1, "cart").empty());
-  ASSERT_GT(cluster.core(kE1).replica().watermarks().timestamp_floor(),
-            cluster.OnDisk(kW1, "cart").seen.Max());
+  ASSERT_GT(cluster.core(kE1).replica().watermarks().write_bound(), cluster.OnDisk(kW1, "cart").seen.Max());
   PutCall restore = {
       .key = "cart", .value = "milk", .context = std::string(kRestoreContext), .write_id = {1, 2}};
   cluster.Put(kE1, restore);

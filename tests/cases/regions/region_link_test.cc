@@ -6,10 +6,10 @@ namespace {
 
 // The east offers `puts` of 10 kB in each tenth of a second, for 30 s. Returns the time of the slowest put to
 // `locks`, until all hints are delivered.
-Micros SlowestLockBeside(TwoRegions& regions, const std::string& keyspace, int puts) {
+Duration SlowestLockBeside(TwoRegions& regions, const std::string& keyspace, int puts) {
   ScriptedCluster& cluster = regions.cluster;
   regions.bytes_per_second = 625'000;
-  Micros slowest;
+  Duration slowest = {};
   int step = 0;
   for (; step < 300 || (cluster.HintsHeld() > 0 && step < 900); ++step) {
     for (int i = 0; step < 300 && i < puts; ++i) {
@@ -63,11 +63,11 @@ TEST(RegionLinkTest, ALateCopyCarriesTheCutOfItsWrite) {
   TwoRegions regions({.first = InRegions("default", 3, 2, /*local=*/false)});
   ScriptedCluster& cluster = regions.cluster;
   const std::vector<size_t> replicas = cluster.ReplicasOf("cart");
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(replicas[0]) > 0; }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.CutOfAll(replicas[0]).is_zero(); }));
   regions.one_way = Millis(700);
   cluster.Put(replicas[0], {.key = "cart"});
   cluster.Run(Seconds(2));
-  std::map<OpId, uint64_t> cuts;  // As each write was sent within the east.
+  std::map<OpId, Timestamp> cuts;  // As each write was sent within the east.
   int overtaken = 0;
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const store = std::get_if<peer::StoreRow>(&message.body);
@@ -111,15 +111,14 @@ TEST(RegionLinkTest, TheStableCutStaysYoungBesideHotKeysInTenKeyspaces) {
   TwoRegions regions(options);
   ScriptedCluster& cluster = regions.cluster;
   int advances = 0;
-  uint64_t cut = 0;
+  Timestamp cut;
   for (int step = 0; step < 1000; ++step) {
     for (int i = 0; i < 10; ++i)
       regions.PutInBackground(step % 2 == 0 ? kE2 : kW2, {.keyspace = KeyOf(i), .key = "hot"});
     cluster.Run(Millis(40));
     if (std::exchange(cut, cluster.CutOfAll(kE1)) != cluster.CutOfAll(kE1)) ++advances;
   }
-  const uint64_t age_ms =
-      MillisOfCounter(cluster.core(kE1).replica().cuts().confirmed) - MillisOfCounter(cut);
+  const uint64_t age_ms = cluster.core(kE1).replica().cuts().confirmed.millis() - cut.millis();
   EXPECT_GE(advances, 3);
   EXPECT_LT(age_ms, 20'000U);
 }

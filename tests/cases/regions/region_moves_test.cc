@@ -13,7 +13,7 @@ TEST(RegionMovesTest, AWithheldCopyIsSentOnceItCounts) {
   cluster.Run(Seconds(2));
   CallResult put;
   cluster.AskLater(kE1, PutCall{.key = "cart"}, [&](const CallResult& result) { put = result; }, Seconds(5));
-  cluster.Run(Micros{200});
+  cluster.Run(Duration(200));
   regions.Regroup(InRegions("default", 3, 3, /*local=*/false));
   cluster.Run(Seconds(6));
   ASSERT_TRUE(put.status.ok()) << put.status;

@@ -59,8 +59,8 @@ struct TwoRegions {
       : cluster(
             {.nodes = 8, .limits = options.limits, .keyspaces = options.more, .layout = LayoutOf(options)}) {
     cluster.SetDelay([this](size_t from, size_t to, const Message& message) {
-      if (IsInWest(from) == IsInWest(to)) return Micros{300};
-      Micros& free = free_at[IsInWest(from) ? 1 : 0];
+      if (IsInWest(from) == IsInWest(to)) return Duration(300);
+      Instant& free = free_at[IsInWest(from) ? 1 : 0];
       free = std::max(free, cluster.now()) + TimeAtRate(sim::RoughBytes(message), bytes_per_second);
       return free - cluster.now() + one_way;
     });
@@ -78,8 +78,8 @@ struct TwoRegions {
     });
   }
   // Of a call that must succeed.
-  Micros TimeOf(size_t node, Call call) {
-    const Micros begun = cluster.now();
+  Duration TimeOf(size_t node, Call call) {
+    const Instant begun = cluster.now();
     const absl::Status status = cluster.Ask(node, std::move(call), Seconds(10)).status;
     EXPECT_TRUE(status.ok()) << status;
     return cluster.now() - begun;
@@ -95,9 +95,9 @@ struct TwoRegions {
     cluster.BeginMove(next);
   }
 
-  Micros one_way = Millis(30);
+  Duration one_way = Millis(30);
   uint64_t bytes_per_second = 1 << 30;  // in each direction
-  std::array<Micros, 2> free_at = {};
+  std::array<Instant, 2> free_at = {};
   ScriptedCluster cluster;
 };
 

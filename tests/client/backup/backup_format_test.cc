@@ -25,7 +25,8 @@ struct FormatSample {
   }
   std::string content;
   std::vector<ChunkRef> page;
-  NodeManifest node = {"n1", 4, 3, {{1, 0, 0}}, {{{1, 6}, {1, 7}}}, {{"", {{0xb2, {{1, 5}, {1, 5}}}}}}};
+  NodeManifest node = {"n1",        Timestamp(4),       Timestamp(3),
+                       {{1, 0, 0}}, {{{1, 6}, {1, 7}}}, {{"", {{0xb2, {{1, 5}, {1, 5}}}}}}};
   PackList packs;
   Generation head = GenerationOf(1);
 };

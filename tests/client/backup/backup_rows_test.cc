@@ -11,7 +11,7 @@ constexpr uint64_t kWholeRing = 0;  // begin == end
 class RowsTest : public testing::Test {
  protected:
   static Record Delete(uint64_t counter, Record before) {
-    ApplyDelete(before, {{9, 1}, counter}, {.seen = before.seen});
+    ApplyDelete(before, {{9, 1}, Timestamp(counter)}, {.seen = before.seen});
     return before;
   }
   // Each chunk is a pack.
@@ -28,7 +28,7 @@ class RowsTest : public testing::Test {
   }
   NodeManifest Node(const std::string& id, uint64_t cut, const std::vector<KeyRecords>& chunks,
                     std::vector<BackupRange> complete = {{1, kWholeRing, kWholeRing}}) {
-    NodeManifest node = {.id = id, .stable_cut = cut, .complete = std::move(complete)};
+    NodeManifest node = {.id = id, .stable_cut = Timestamp(cut), .complete = std::move(complete)};
     AddRun(node, "", chunks);
     return node;
   }
@@ -88,10 +88,10 @@ TEST_F(RowsTest, Case1_ACollectedDeleteCoversTheValueOfAReplicaThatMissedIt) {
 
 TEST_F(RowsTest, AMissingRowCountsOnlyAgainstCutsBelowTheCutOfAll) {
   Manifest manifest = ManifestOf({Node("has", 10, {{{"a", Put(5, "milk")}}}), Node("lacks", 20, {})});
-  manifest.nodes[0].cut_of_all = 10;
-  manifest.nodes[1].cut_of_all = 10;
+  manifest.nodes[0].cut_of_all = Timestamp(10);
+  manifest.nodes[1].cut_of_all = Timestamp(10);
   EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"milk"}}}));
-  manifest.nodes[1].cut_of_all = 11;
+  manifest.nodes[1].cut_of_all = Timestamp(11);
   EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {}}}));
 }
 
@@ -100,8 +100,8 @@ TEST_F(RowsTest, ANodeThatRefillsLosesAValueOnlyIfAllFullReplicasLackIt) {
   Manifest manifest =
       ManifestOf({Node("has", 10, {{{"a", milk}}}), Node("lacks", 20, {{{"a", Put(30, "tea", 2)}}}),
                   Node("refills", 0, {{{"a", milk}, {"b", Put(6, "deleted")}}}, {})});
-  manifest.nodes[0].cut_of_all = 10;
-  manifest.nodes[1].cut_of_all = 10;
+  manifest.nodes[0].cut_of_all = Timestamp(10);
+  manifest.nodes[1].cut_of_all = Timestamp(10);
   do {
     EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"milk", "tea"}}, {"b", {}}}));
   } while (std::ranges::next_permutation(manifest.nodes, {}, &NodeManifest::id).found);

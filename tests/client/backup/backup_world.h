@@ -21,7 +21,7 @@ using Merged = std::map<std::string, std::vector<std::string>>;  // values by ke
 
 // A record in which actor `node` wrote `value` at `counter`, on top of `before`.
 inline Record Put(uint64_t counter, const std::string& value, uint64_t node = 1, Record before = {}) {
-  ApplyPut(before, {.dot = {{node, 1}, counter}, .value = value}, nullptr);
+  ApplyPut(before, {.dot = {{node, 1}, Timestamp(counter)}, .value = value}, nullptr);
   return before;
 }
 

@@ -11,8 +11,8 @@ using BloatedKey = NodeTest;
 
 TEST_F(BloatedKey, ItsContextReplacesAllItsValues) {
   Record record;
-  ApplyPut(record, {.dot = {{kC.value, 0}, 1}, .value = "the oldest sibling"}, nullptr);
-  for (uint32_t i = 0; i < 5000; ++i) record.seen.Add({{kB.value, i}, 2 + i});
+  ApplyPut(record, {.dot = {{kC.value, 0}, Timestamp(1)}, .value = "the oldest sibling"}, nullptr);
+  for (uint32_t i = 0; i < 5000; ++i) record.seen.Add({{kB.value, i}, Timestamp(2 + i)});
   ASSERT_GT(EncodeContext({.seen = record.seen}, kDefault, "cart").size(), kContextBytesMax);
   const RecordBytes bytes = disk[RowKeyOf("cart")] =
       std::make_shared<const std::string>(EncodeRecord(record));

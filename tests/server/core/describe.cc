@@ -116,14 +116,14 @@ std::string Describe(const Message& message) {
          std::visit(
              Overloaded{
                  [](const peer::Forward& forward) {
-                   return "forward within " + std::to_string(forward.timeout.value) +
+                   return "forward within " + std::to_string(forward.timeout.count()) +
                           " us: " + Describe(forward.call);
                  },
                  [](const peer::CancelPoll&) { return std::string("cancel the poll"); },
                  [](const peer::ForwardReply& reply) { return "forwarded: " + Describe(reply.result); },
                  [](const peer::StoreRow& store) {
                    return (store.repair ? "repair " : "store ") + DescribeRowKey(store.row_key) +
-                          (store.cut > 0 ? " at cut " + std::to_string(store.cut) : "") +
+                          (!store.cut.is_zero() ? " at cut " + std::to_string(store.cut.bits()) : "") +
                           (store.hint_for ? " for " + ToString(store.hint_for) : "") + " " +
                           DescribeRecord(store.record);
                  },
@@ -167,14 +167,21 @@ std::string Describe(const Message& message) {
                           std::to_string(reply.rows.size()) + " sent";
                  },
                  [](const peer::Propose& asked) {
-                   if (asked.is_offer())
-                     return "offer " + DescribeRowKey(asked.row_key) + " at " + std::to_string(asked.ballot) +
-                            " on " + std::to_string(asked.known);
-                   if (asked.record)
-                     return "accept " + DescribeRowKey(asked.row_key) + " at " +
-                            std::to_string(BallotOf(asked.record));
-                   return (asked.ballot == 0 ? "read " : "prepare " + std::to_string(asked.ballot) + " of ") +
-                          DescribeRowKey(asked.row_key);
+                   const std::string key = DescribeRowKey(asked.row_key);
+                   return std::visit(
+                       Overloaded{[&](const peer::Read&) { return "read " + key; },
+                                  [&](const peer::Prepare& prepare) {
+                                    return "prepare " + std::to_string(prepare.ballot.bits()) + " of " + key;
+                                  },
+                                  [&](const peer::Accept& accept) {
+                                    return "accept " + key + " at " +
+                                           std::to_string(BallotOf(accept.record).bits());
+                                  },
+                                  [&](const peer::Offer& offer) {
+                                    return "offer " + key + " at " + std::to_string(offer.ballot.bits()) +
+                                           " on " + std::to_string(offer.base.bits());
+                                  }},
+                       asked.request);
                  },
                  [](const peer::Ping&) { return std::string("ping"); },
                  [](const peer::Pong&) { return std::string("pong"); },
@@ -184,20 +191,21 @@ std::string Describe(const Message& message) {
                    const std::string result = vote.result == peer::VoteResult::kFailed
                                                   ? DescribeCode(vote.error)
                                                   : kResults[static_cast<size_t>(vote.result)];
-                   return "voted: " + result + " " + std::to_string(vote.ballot) +
+                   return "voted: " + result + " " + std::to_string(vote.ballot.bits()) +
                           (vote.counts ? ", counts" : "");
                  },
                  [](const peer::Reach& said) {
-                   return "reaches " + std::to_string(said.reach) + (said.votes ? "" : ", abstains") +
+                   return "reaches " + std::to_string(said.reach.bits()) + (said.votes ? "" : ", abstains") +
                           (said.asks == 0 ? "" : ", catches up");
                  },
                  [](const peer::Heartbeat& heartbeat) {
                    const peer::CutReport& state = heartbeat.cuts;
-                   return "ready to " + std::to_string(state.ready) + ", confirmed " +
-                          std::to_string(state.confirmed) + ", exchanged " + std::to_string(state.exchanged) +
-                          ", holds " + std::to_string(state.cut) + (state.incomplete ? ", filling" : "") +
+                   return "ready to " + std::to_string(state.ready.bits()) + ", confirmed " +
+                          std::to_string(state.confirmed.bits()) + ", exchanged " +
+                          std::to_string(state.exchanged.bits()) + ", holds " +
+                          std::to_string(state.cut.bits()) + (state.incomplete ? ", filling" : "") +
                           ", disk " + std::to_string(static_cast<int>(heartbeat.condition.disk)) +
-                          ", round trip " + std::to_string(heartbeat.condition.round_trip.value / 1000) +
+                          ", round trip " + std::to_string(heartbeat.condition.round_trip.count() / 1000) +
                           " ms";
                  },
              },
@@ -282,8 +290,8 @@ std::string Describe(const Outbox& out) {
   }
   if (out.actor) text += "commit the clock, incarnation " + std::to_string(out.actor->incarnation) + "\n";
   if (out.cuts) {
-    text += "commit that " + std::to_string(out.cuts->confirmed) + " is confirmed and " +
-            std::to_string(out.cuts->cut) + " held\n";
+    text += "commit that " + std::to_string(out.cuts->confirmed.bits()) + " is confirmed and " +
+            std::to_string(out.cuts->cut.bits()) + " held\n";
   }
   for (const Outbox::Reply& reply : out.replies) {
     text += "answer call " + std::to_string(reply.ticket.value) + ": " + Describe(reply.result) + "\n";

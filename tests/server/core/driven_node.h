@@ -22,7 +22,7 @@ inline const PutCall kPut = {.key = "k", .value = "v", .write_id = {1, 2}};
 // Node A of three. Its disk is empty, and commits what it is asked to unless told otherwise.
 struct NodeTest : testing::Test {
   NodeLimits limits;
-  Now now = {.steady = Seconds(1), .wall_ms = kWallMs};
+  Now now = {.steady = Instant(Seconds(1)), .wall_ms = kWallMs};
   std::map<std::string, RecordBytes> disk;  // nullptr: erased, but pages still read past it
   uint64_t rows_passed = 0;                 // by the reading of pages
   std::optional<Node> node;
@@ -54,7 +54,7 @@ struct NodeTest : testing::Test {
     node->Step(now, std::move(input), out);
   }
   void Tick() { node->Tick(now, out); }
-  void TickAfter(Micros time) {
+  void TickAfter(Duration time) {
     now.steady = now.steady + time;
     Tick();
     Settle();
@@ -109,7 +109,7 @@ struct NodeTest : testing::Test {
     Step(std::move(batch));
     Settle();
   }
-  void Call(gyre::Call call, Micros timeout = Seconds(1)) {
+  void Call(gyre::Call call, Duration timeout = Seconds(1)) {
     Step(ClientCall{{++tickets}, std::move(call), now.steady + timeout});
     Settle();
   }

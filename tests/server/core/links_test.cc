@@ -13,10 +13,10 @@ struct LinksTest : testing::Test {
   Outbox out;
 
   bool IsLostAt(int64_t second, int64_t sent_at = 1) {
-    return links.IsLost(Seconds(second), kB, Seconds(sent_at), out);
+    return links.IsLost(Instant(Seconds(second)), kB, Instant(Seconds(sent_at)), out);
   }
   void AnswerAt(int64_t second, size_t probe) {
-    links.ProbeAnswered(Seconds(second), kB, out.sends.at(probe).message.op);
+    links.ProbeAnswered(Instant(Seconds(second)), kB, out.sends.at(probe).message.op);
   }
 };
 

@@ -32,7 +32,7 @@ TEST_F(BelongingTest, ItAnswersNoClientsBeforeItIsConfirmed) {
   }
   EXPECT_TRUE(Sent().empty());
   // Others know that it does: they work by the same layouts.
-  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 7))});
+  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(7)))});
   Commit();
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kOk);
   layouts.confirmed = true;
@@ -43,7 +43,7 @@ TEST_F(BelongingTest, ItAnswersNoClientsBeforeItIsConfirmed) {
 TEST_F(BelongingTest, WhoHasLeftIsDoneWhenNoHintIsLeftWithIt) {
   Answer(kB, 5,
          peer::StoreRow{.row_key = RowKeyOf("k"),
-                        .record = Encoded(RecordOf("v", kB, CounterOfMillis(kWallMs))),
+                        .record = Encoded(RecordOf("v", kB, Timestamp::FromMillis(kWallMs))),
                         .hint_for = kC});
   Commit();
   Sent();
@@ -60,7 +60,7 @@ TEST_F(BelongingTest, WhoHasLeftKeepsNothingForOthers) {
   Sent();
   Answer(kB, 5,
          peer::StoreRow{.row_key = RowKeyOf("k"),
-                        .record = Encoded(RecordOf("v", kB, CounterOfMillis(kWallMs))),
+                        .record = Encoded(RecordOf("v", kB, Timestamp::FromMillis(kWallMs))),
                         .hint_for = kC});
   Commit();
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code,

@@ -14,7 +14,7 @@ struct NodeDeletes : NodeTest {
   }
   // Stores `keys` rows of a megabyte, and returns the context that deletes any of them.
   CausalContext FillWithLargeRows(size_t keys) {
-    const Record record = RecordOf(std::string(1 << 20, 'v'), kB, 5);
+    const Record record = RecordOf(std::string(1 << 20, 'v'), kB, Timestamp(5));
     const RecordBytes bytes = Encoded(record);
     for (size_t i = 0; i < keys; ++i) disk[RowKeyOf(std::to_string(i))] = bytes;
     return {.seen = record.seen};
@@ -45,27 +45,29 @@ TEST_F(NodeDeletes, ADeleteThatReadsNoValuesStoresNone) {
   Call(DeleteCall{.key = "k"});
   const Outbox::Send fetch = Sent().at(0);
   EXPECT_TRUE(std::get<peer::FetchRow>(fetch.message.body).without_values);
-  Answer(kC, 7, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("tea", kC, 6))});
-  Answer(fetch.to, fetch.message.op, peer::FetchReply{.record = Stripped(RecordOf("milk", kB, 5))});
+  Answer(kC, 7,
+         peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("tea", kC, Timestamp(6)))});
+  Answer(fetch.to, fetch.message.op,
+         peer::FetchReply{.record = Stripped(RecordOf("milk", kB, Timestamp(5)))});
 
   const std::vector<Outbox::Send> stores = Sent();
   ASSERT_EQ(stores.size(), 2u);
   Commit();
   const Record stored = OnDisk("k");
   EXPECT_TRUE(stored.tombstone());
-  EXPECT_EQ(stored.seen.CounterOf({kB.value, 1}), 5u);
-  EXPECT_EQ(stored.seen.CounterOf({kC.value, 1}), 6u);
+  EXPECT_EQ(stored.seen.CounterOf({kB.value, 1}), Timestamp(5));
+  EXPECT_EQ(stored.seen.CounterOf({kC.value, 1}), Timestamp(6));
   for (const Outbox::Send& store : stores)
     EXPECT_EQ(*DecodeRecord(*std::get<peer::StoreRow>(store.message.body).record), stored);
 }
 
 // The read may find a sibling that the context does not cover, and the delete then stores that sibling.
 TEST_F(NodeDeletes, ADeleteWithAContextReadsTheValues) {
-  const NamedWrite own = {{{kC.value, 1}, 5}, {5, 5}};
+  const NamedWrite own = {{{kC.value, 1}, Timestamp(5)}, {5, 5}};
   Call(DeleteCall{.key = "k", .context = EncodeContext({.own = own}, kDefault, "k")});
   const Outbox::Send fetch = Sent().at(0);
   EXPECT_FALSE(std::get<peer::FetchRow>(fetch.message.body).without_values);
-  Answer(fetch.to, fetch.message.op, peer::FetchReply{.record = Encoded(RecordOf("tea", kB, 6))});
+  Answer(fetch.to, fetch.message.op, peer::FetchReply{.record = Encoded(RecordOf("tea", kB, Timestamp(6)))});
   Commit();
   EXPECT_EQ(OnDisk("k").versions.at(0).value, "tea");
 }
@@ -79,7 +81,7 @@ TEST_F(NodeDeletes, LargeOnesWaitForTheDiskInTheirOrder) {
     for (size_t i = first; i < first + kLargeRowsAtOnce; ++i)
       EXPECT_EQ(std::ranges::count(out.commits, RowKeyOf(std::to_string(i)), &RowCommit::row_key), 1) << i;
     Commit();
-    EXPECT_EQ(node->next_deadline(), Micros{0});
+    EXPECT_EQ(node->next_deadline(), Instant());
     TickAfter({});
   }
   EXPECT_EQ(out.commits.size(), 1u);
@@ -87,7 +89,7 @@ TEST_F(NodeDeletes, LargeOnesWaitForTheDiskInTheirOrder) {
 
 TEST_F(NodeDeletes, OtherWritesThatWaitForTheDiskDoNotHoldThemUp) {
   const CausalContext context = FillWithLargeRows(1);
-  const RecordBytes large = Encoded(RecordOf(std::string(1 << 20, 'v'), kC, 6));
+  const RecordBytes large = Encoded(RecordOf(std::string(1 << 20, 'v'), kC, Timestamp(6)));
   for (size_t i = 0; i <= kLargeRowsAtOnce; ++i)
     Answer(kC, 7 + i, peer::StoreRow{.row_key = RowKeyOf("other" + std::to_string(i)), .record = large});
   ASSERT_EQ(out.commits.size(), kLargeRowsAtOnce + 1);

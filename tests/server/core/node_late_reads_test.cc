@@ -8,8 +8,8 @@ namespace gyre {
 namespace {
 
 struct LateReadsTest : NodeTest {
-  static constexpr uint64_t kEarlyCut = CounterOfMillis(kWallMs - 60'000);
-  static constexpr uint64_t kLateCut = CounterOfMillis(kWallMs - 30'000);
+  static constexpr Timestamp kEarlyCut = Timestamp::FromMillis(kWallMs - 60'000);
+  static constexpr Timestamp kLateCut = Timestamp::FromMillis(kWallMs - 30'000);
 
   LateReadsTest() { cuts = {.confirmed = kEarlyCut, .cut = kEarlyCut}; }
 
@@ -53,7 +53,7 @@ TEST_F(LateReadsTest, APageFromBeforeAChangeOfMembersIsReadAgain) {
   ++next.epoch;
   next.removed.push_back(NodeId{9});
   Step(NewLayouts{{*MakeView(std::move(next))}});
-  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, 7));
+  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, Timestamp(7)));
   ArrivesEmpty(std::move(request));
   EXPECT_EQ(OnlyReply<peer::FetchPageReply>().rows.size(), 1u);
 }

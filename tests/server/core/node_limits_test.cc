@@ -22,7 +22,8 @@ TEST_F(NodeTest, TooManySiblingsAreRefusedAtPutsAndNeverAtMerges) {
   EXPECT_EQ(FailureReasonOf(refused), FailureReason::kTooManySiblings);
   EXPECT_TRUE(out.commits.empty());
   Answer(kB, 5,
-         peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("4", kB, 1)), .repair = true});
+         peer::StoreRow{
+             .row_key = RowKeyOf("k"), .record = Encoded(RecordOf("4", kB, Timestamp(1))), .repair = true});
   Commit();
   EXPECT_EQ(OnDisk("k").versions.size(), 3u);
   Put({.key = "k", .value = "all"});
@@ -36,7 +37,8 @@ TEST_F(NodeTest, ARecordTooLargeIsRefusedAtPutsAndNeverAtMerges) {
   EXPECT_EQ(Reply().status.code(), absl::StatusCode::kResourceExhausted);
   EXPECT_TRUE(out.commits.empty());
   Answer(kB, 5,
-         peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf(std::string(300, 'y'), kB, 1))});
+         peer::StoreRow{.row_key = RowKeyOf("k"),
+                        .record = Encoded(RecordOf(std::string(300, 'y'), kB, Timestamp(1)))});
   Commit();
   EXPECT_EQ(OnDisk("k").versions.at(0).value.size(), 300u);
   Put({.key = "k", .value = "small"});
@@ -83,7 +85,7 @@ TEST_F(NodeTest, ADiskThatTakesNoWritesRefusesThemWhileReadsGoOn) {
   Step(StoreHealth{absl::ResourceExhaustedError("the disk is full; free some space")});
   Call(kPut);
   EXPECT_EQ(Reply().status.code(), absl::StatusCode::kResourceExhausted);
-  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kResourceExhausted);
   Call(GetCall{.key = "k", .r = ReplicaCount{ReplicaCount::How::kOne}});
   EXPECT_TRUE(Reply().status.ok());
@@ -98,7 +100,8 @@ TEST_F(NodeTest, WithinItsReserveADiskTakesDeletesAndForAWhileRepairs) {
     Sent();
     Answer(
         kB, 5,
-        peer::StoreRow{.row_key = RowKeyOf(key), .record = Encoded(RecordOf("v", kB, 1)), .repair = repair});
+        peer::StoreRow{
+            .row_key = RowKeyOf(key), .record = Encoded(RecordOf("v", kB, Timestamp(1))), .repair = repair});
     Commit();
     return std::get<peer::StoreReply>(Sent().at(0).message.body).code == absl::StatusCode::kOk;
   };
@@ -136,7 +139,7 @@ TEST_F(NodeTest, ADrainingNodeRefusesClientsAndFinishesWhatIsUnderWay) {
 
 TEST_F(NodeTest, NonsenseOfPeersIsRefusedAndCounted) {
   VersionVector future;
-  future.Add({{kB.value, 1}, CounterOfMillis(kWallMs + 3'600'000)});
+  future.Add({{kB.value, 1}, Timestamp::FromMillis(kWallMs + 3'600'000)});
   const auto forward = [&](std::string context) {
     Answer(kB, 5, peer::Forward{PutCall{.key = "k", .context = std::move(context)}, Seconds(1)});
     // What the context claims is asked of the others, who know nothing of it.
@@ -154,7 +157,7 @@ TEST_F(NodeTest, NonsenseOfPeersIsRefusedAndCounted) {
     Answer(kB, 5, std::move(row));
     EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, code);
   };
-  const RecordBytes good = Encoded(RecordOf("v", kB, 1));
+  const RecordBytes good = Encoded(RecordOf("v", kB, Timestamp(1)));
   const RecordBytes garbled = std::make_shared<const std::string>("garbled");
   forward(EncodeContext({}, kDefault, "another"));
   EXPECT_EQ(node->peer_messages_refused(), 1u);
@@ -183,19 +186,22 @@ TEST_F(NodeTest, BeforeThereIsALayoutNothingIsServed) {
 
 TEST_F(NodeTest, AStoreOfAKeyspaceThatIsOnItsWayWaitsForIt) {
   const std::string row_key = MakeRowKey(2, TokenOf("k").value, "k");
-  Step(FromPeer{kB, {2}, {5, peer::StoreRow{.row_key = row_key, .record = Encoded(RecordOf("v", kB, 1))}}});
+  Step(FromPeer{
+      kB, {2}, {5, peer::StoreRow{.row_key = row_key, .record = Encoded(RecordOf("v", kB, Timestamp(1)))}}});
   EXPECT_EQ(out.layout_wanted_from, kB);
   EXPECT_TRUE(out.sends.empty());
   Step(NewLayouts{{ThreeNodes({{.name = "new", .r = {}, .w = {}}})}});
   Commit();
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kOk);
-  Answer(kB, 6, peer::StoreRow{.row_key = MakeRowKey(3, 0, "k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(
+      kB, 6,
+      peer::StoreRow{.row_key = MakeRowKey(3, 0, "k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code,
             absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(NodeTest, ACounterAtTheEndOfAllCountersIsNotWrittenOver) {
-  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, kCounterMax));
+  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, kTimestampMax));
   Call(kPut);
   EXPECT_EQ(Reply().status.code(), absl::StatusCode::kFailedPrecondition);
 }
@@ -292,11 +298,11 @@ TEST_F(NodeTest, AValueExpiresAtTheMomentThatItsPutSays) {
 // What is due and is not done would keep a core of the machine busy.
 struct NodeAtRest : NodeTest {
   // After what is due now was done, how long nothing is.
-  Micros Rest() {
+  Duration Rest() {
     for (int i = 0; i < 100; ++i) {
       TickAfter({});
       Commit();
-      const std::optional<Micros> next = node->next_deadline();
+      const std::optional<Instant> next = node->next_deadline();
       if (!next) return Seconds(3600);
       if (*next > now.steady) return *next - now.steady;
     }

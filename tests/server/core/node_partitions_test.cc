@@ -35,7 +35,7 @@ TEST_F(NodePartitions, AFullOneRefusesNewKeysAlone) {
 }
 
 TEST_F(NodePartitions, AFullOneTakesTheOverwriteOfAKeyThatThisNodeMissed) {
-  const Record theirs = RecordOf("v", kB, 100);
+  const Record theirs = RecordOf("v", kB, Timestamp(100));
   Step(FullPartitions{{InPartition("")}});
   Call(PutCall{.key = "p/1", .value = "w", .context = EncodeContext({.seen = theirs.seen}, kDefault, "p/1")});
   AnswerFirst(peer::FetchReply{.record = Encoded(theirs)});

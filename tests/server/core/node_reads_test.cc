@@ -32,7 +32,7 @@ TEST_F(NodeTest, ARowThatCannotBeReadIsAnErrorAndNotAMissingRow) {
 }
 
 TEST_F(NodeTest, AGetMergesAndRepairsWhoWasStale) {
-  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kA, 4));
+  disk[RowKeyOf("k")] = Encoded(RecordOf("v", kA, Timestamp(4)));
   Call(GetCall{.key = "k"});
   const Outbox::Send fetch = Sent().at(0);
   Answer(fetch.to, fetch.message.op, peer::FetchReply{});
@@ -58,7 +58,7 @@ TEST_F(NodeTest, AGetThatFindsNothingStillGivesAContext) {
 }
 
 TEST_F(NodeTest, AGetWithAContextAsksOnUntilTheAnswerHasSeenIt) {
-  const Record known = RecordOf("v", kB, 5);
+  const Record known = RecordOf("v", kB, Timestamp(5));
   const std::string context = EncodeContext({.seen = known.seen}, kDefault, "k");
   Call(GetCall{.key = "k", .r = ReplicaCount{ReplicaCount::How::kOne}, .contexts = {context}});
   EXPECT_TRUE(out.replies.empty()) << "this node has not seen it";
@@ -70,8 +70,8 @@ TEST_F(NodeTest, AGetWithAContextAsksOnUntilTheAnswerHasSeenIt) {
 }
 
 TEST_F(NodeTest, AReplicaThatIsBehindDoesNotAnswerAGetWithAContext) {
-  disk[RowKeyOf("k")] = Encoded(RecordOf("before", kB, 4));
-  const Record known = RecordOf("v", kB, 5);
+  disk[RowKeyOf("k")] = Encoded(RecordOf("before", kB, Timestamp(4)));
+  const Record known = RecordOf("v", kB, Timestamp(5));
   const NamedWrite own = {known.seen.Highest(), {1, 1}};
   for (const CausalContext& context : {CausalContext{.seen = known.seen}, CausalContext{.own = own}}) {
     Call(GetCall{.key = "k",
@@ -84,7 +84,7 @@ TEST_F(NodeTest, AReplicaThatIsBehindDoesNotAnswerAGetWithAContext) {
 }
 
 TEST_F(NodeTest, AGetWithAContextThatNobodyHasSeenIsUnavailable) {
-  const std::string context = EncodeContext({.seen = RecordOf("v", kB, 5).seen}, kDefault, "k");
+  const std::string context = EncodeContext({.seen = RecordOf("v", kB, Timestamp(5)).seen}, kDefault, "k");
   Call(GetCall{.key = "k", .r = ReplicaCount{ReplicaCount::How::kOne}, .contexts = {context}});
   AnswerFirst(peer::FetchReply{});
   EXPECT_TRUE(out.replies.empty());
@@ -99,7 +99,7 @@ TEST_F(NodeTest, AGetWithAContextThatNobodyHasSeenIsUnavailable) {
 TEST_F(NodeTest, GetsThatWaitForReplicasHoldNoMoreThanTheyMay) {
   limits.answer_bytes = 2500;
   Restart(std::nullopt);
-  disk[RowKeyOf("k")] = Encoded(RecordOf(std::string(1000, 'v'), kA, 4));
+  disk[RowKeyOf("k")] = Encoded(RecordOf(std::string(1000, 'v'), kA, Timestamp(4)));
   Call(GetCall{.key = "k"});
   const Outbox::Send first = Sent().at(0);
   Call(GetCall{.key = "k"});

@@ -6,52 +6,53 @@ namespace {
 
 struct SilentLossTest : NodeTest {
   void SetUp() override {
-    cuts = {.confirmed = 2000, .cut = 1000, .all = 1000};
-    disk[RowKeyOf("k")] = Encoded(RecordOf("milk", kB, 900));
+    cuts = {.confirmed = Timestamp(2000), .cut = Timestamp(1000), .all = Timestamp(1000)};
+    disk[RowKeyOf("k")] = Encoded(RecordOf("milk", kB, Timestamp(900)));
     NodeTest::SetUp();
     Sent();
   }
   void DeleteArrives() {
     Record tombstone = OnDisk("k");
-    ApplyDelete(tombstone, {{kB.value, 1}, 1500}, {.seen = tombstone.seen});
-    Answer(kB, 0, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(tombstone), .cut = 1000});
+    ApplyDelete(tombstone, {{kB.value, 1}, Timestamp(1500)}, {.seen = tombstone.seen});
+    Answer(kB, 0,
+           peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(tombstone), .cut = Timestamp(1000)});
     Commit();
   }
 };
 
 TEST_F(SilentLossTest, AGetAsksAgainShowsTheValueAndRepairsUnderTheLowerCut) {
   Call(GetCall{.key = "k"});
-  AnswerFirst(peer::FetchReply{.cut = 2000});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
   ASSERT_TRUE(out.replies.empty());
-  AnswerFirst(peer::FetchReply{.cut = 2000});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
   EXPECT_EQ(std::get<GetResult>(Reply().result).values.at(0).value, "milk");
   const auto repair = std::get<peer::StoreRow>(Sent().at(0).message.body);
   EXPECT_EQ(*DecodeRecord(*repair.record), OnDisk("k"));
-  EXPECT_EQ(repair.cut, 1000u);
+  EXPECT_EQ(repair.cut, Timestamp(1000));
 }
 
 TEST_F(SilentLossTest, AGetDoesNotShowAValueThatWasCollectedBetweenTwoAnswers) {
   Call(GetCall{.key = "k"});
   DeleteArrives();
-  AnswerFirst(peer::FetchReply{.cut = 2000});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
   ASSERT_TRUE(out.replies.empty());
-  AnswerFirst(peer::FetchReply{.cut = 2000});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
   EXPECT_TRUE(std::get<GetResult>(Reply().result).values.empty());
 }
 
 TEST_F(SilentLossTest, NorDoesAScan) {
   Call(ScanCall{});
   DeleteArrives();
-  AnswerFirst(peer::FetchPageReply{.complete = true, .cut = 2000});
+  AnswerFirst(peer::FetchPageReply{.complete = true, .cut = Timestamp(2000)});
   ASSERT_TRUE(out.replies.empty());
-  AnswerFirst(peer::FetchPageReply{.complete = true, .cut = 2000});
+  AnswerFirst(peer::FetchPageReply{.complete = true, .cut = Timestamp(2000)});
   EXPECT_TRUE(std::get<ScanResult>(Reply().result).rows.empty());
 }
 
 TEST_F(SilentLossTest, TheReadBeforeAPutKeepsTheValueAsASibling) {
   Call(PutCall{.key = "k", .value = "tea", .write_id = {7, 7}, .retry = true});
-  AnswerFirst(peer::FetchReply{.cut = 2000});
-  AnswerFirst(peer::FetchReply{.cut = 2000});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
+  AnswerFirst(peer::FetchReply{.cut = Timestamp(2000)});
   Commit();
   EXPECT_EQ(OnDisk("k").versions.size(), 2u);
 }

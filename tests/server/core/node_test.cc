@@ -144,7 +144,8 @@ TEST_F(NodeTest, AnAttemptThatItsWriterWasNotToldOfDoesNotComeBack) {
   Put({.key = "k", .value = "next", .context = context});
   Record twin;
   const CausalContext nothing;
-  ApplyPut(twin, {.dot = {{kB.value, 1}, 5}, .write_id = kPut.write_id, .retried = true, .value = "v"},
+  ApplyPut(twin,
+           {.dot = {{kB.value, 1}, Timestamp(5)}, .write_id = kPut.write_id, .retried = true, .value = "v"},
            &nothing);
   Answer(kB, 9, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(twin)});
   Commit();
@@ -161,7 +162,7 @@ TEST_F(NodeTest, AMarkedRetryThatIsNotKnownHereReadsAQuorumFirst) {
   ASSERT_EQ(fetches.size(), 2u) << "both other replicas, of which one may hang";
   ASSERT_TRUE(std::holds_alternative<peer::FetchRow>(fetches[0].message.body));
   Record known;
-  ApplyPut(known, {.dot = {{kB.value, 1}, 5}, .write_id = kPut.write_id, .value = "v"}, nullptr);
+  ApplyPut(known, {.dot = {{kB.value, 1}, Timestamp(5)}, .write_id = kPut.write_id, .value = "v"}, nullptr);
   Answer(fetches[0].to, fetches[0].message.op, peer::FetchReply{.record = Encoded(known)});
   ASSERT_EQ(out.commits.size(), 1u);
   known.versions[0].retried = true;
@@ -203,7 +204,7 @@ TEST_F(NodeTest, ADeleteWithoutContextReadsAQuorumFirst) {
   EXPECT_TRUE(out.commits.empty());
   const std::vector<Outbox::Send> fetches = Sent();
   ASSERT_EQ(fetches.size(), 1u);
-  const Record known = RecordOf("v", kB, 5);
+  const Record known = RecordOf("v", kB, Timestamp(5));
   Answer(fetches[0].to, fetches[0].message.op, peer::FetchReply{.record = Encoded(known)});
   ASSERT_EQ(out.commits.size(), 1u);
   const Record record = *DecodeRecord(*out.commits[0].after);
@@ -222,11 +223,12 @@ TEST_F(NodeTest, ADeleteWithContextLeavesWhatItHasNotSeen) {
 }
 
 TEST_F(NodeTest, AContextWhoseOwnWriteIsNotKnownHereReadsAQuorum) {
-  const NamedWrite own = {{{kB.value, 1}, 5}, {5, 5}};
+  const NamedWrite own = {{{kB.value, 1}, Timestamp(5)}, {5, 5}};
   Call(PutCall{.key = "k", .value = "v2", .context = EncodeContext({.own = own}, kDefault, "k")});
   const std::vector<Outbox::Send> fetches = Sent();
   ASSERT_EQ(fetches.size(), 1u);
-  Answer(fetches[0].to, fetches[0].message.op, peer::FetchReply{.record = Encoded(RecordOf("v1", kB, 5))});
+  Answer(fetches[0].to, fetches[0].message.op,
+         peer::FetchReply{.record = Encoded(RecordOf("v1", kB, Timestamp(5)))});
   ASSERT_EQ(out.commits.size(), 1u);
   const Record record = *DecodeRecord(*out.commits[0].after);
   ASSERT_EQ(record.versions.size(), 1u);
@@ -236,9 +238,9 @@ TEST_F(NodeTest, AContextWhoseOwnWriteIsNotKnownHereReadsAQuorum) {
 // Found by the campaign: the value that a writer had replaced came back when the one node that had it did.
 TEST_F(NodeTest, WhatAWriterWroteElsewhereAndReplacedHereStaysDead) {
   const CausalContext nothing;
-  Record elsewhere = RecordOf("of another", kB, 4);
-  ApplyPut(elsewhere, {.dot = {{kB.value, 1}, 5}, .write_id = {5, 5}, .value = "mine"}, &nothing);
-  const CausalContext context = ContextAfterWrite(elsewhere, {{kB.value, 1}, 5}, &nothing);
+  Record elsewhere = RecordOf("of another", kB, Timestamp(4));
+  ApplyPut(elsewhere, {.dot = {{kB.value, 1}, Timestamp(5)}, .write_id = {5, 5}, .value = "mine"}, &nothing);
+  const CausalContext context = ContextAfterWrite(elsewhere, {{kB.value, 1}, Timestamp(5)}, &nothing);
   Call(PutCall{.key = "k", .value = "next", .context = EncodeContext(context, kDefault, "k")});
   AnswerFirst(peer::FetchReply{});
   Commit();
@@ -251,7 +253,8 @@ TEST_F(NodeTest, WhatAWriterWroteElsewhereAndReplacedHereStaysDead) {
 }
 
 TEST_F(NodeTest, AWriterThatSendsItsLastWriteAgainDoesNotReplaceIt) {
-  const std::string context = EncodeContext({.own = {{{{kB.value, 1}, 5}, kPut.write_id}}}, kDefault, "k");
+  const std::string context =
+      EncodeContext({.own = {{{{kB.value, 1}, Timestamp(5)}, kPut.write_id}}}, kDefault, "k");
   PutCall again = kPut;
   again.context = context;
   Call(again);
@@ -269,7 +272,7 @@ TEST_F(NodeTest, APutWithoutAnIdCanBeNamed) {
 
 TEST_F(NodeTest, AContextFromTheFutureThatNobodyKnowsIsRefused) {
   VersionVector seen;
-  seen.Add({{kB.value, 1}, CounterOfMillis(kWallMs + 3'600'000)});
+  seen.Add({{kB.value, 1}, Timestamp::FromMillis(kWallMs + 3'600'000)});
   const NamedWrite own = {seen.Highest(), {1, 1}};
   for (const CausalContext& context : {CausalContext{.seen = seen}, CausalContext{.own = own}}) {
     Call(PutCall{.key = "k", .value = "v", .context = EncodeContext(context, kDefault, "k")});
@@ -280,14 +283,14 @@ TEST_F(NodeTest, AContextFromTheFutureThatNobodyKnowsIsRefused) {
 }
 
 TEST_F(NodeTest, AMintBeyondTheDriftTakesASecondActor) {
-  const uint64_t far = CounterOfMillis(kWallMs + 3'600'000);
+  const Timestamp far = Timestamp::FromMillis(kWallMs + 3'600'000);
   disk[RowKeyOf("k")] = Encoded(RecordOf("far", kB, far));
   Call(kPut);
   EXPECT_EQ(out.commits.size(), 0u) << "waits for its new incarnations";
   Commit();
   ASSERT_EQ(out.commits.size(), 1u);
   EXPECT_EQ(DecodeRecord(*out.commits[0].after)->versions.at(0).dot,
-            (Dot{PlainActorOf({kA.value, 1}), far + 1}));
+            (Dot{PlainActorOf({kA.value, 1}), far.Next()}));
   EXPECT_FALSE(out.actor);
   Commit();
   Sent();
@@ -295,7 +298,7 @@ TEST_F(NodeTest, AMintBeyondTheDriftTakesASecondActor) {
   ASSERT_EQ(out.commits.size(), 1u);
   const Dot dot = DecodeRecord(*out.commits[0].after)->versions.at(0).dot;
   EXPECT_EQ(dot.actor, PlainActorOf({kA.value, 2}));
-  EXPECT_EQ(MillisOfCounter(dot.counter), kWallMs) << "and goes on from the clock";
+  EXPECT_EQ(dot.counter.millis(), kWallMs) << "and goes on from the clock";
 }
 
 TEST_F(NodeTest, BeingShownAnOwnWriteThatItsRowLacksEndsItsActor) {
@@ -303,14 +306,14 @@ TEST_F(NodeTest, BeingShownAnOwnWriteThatItsRowLacksEndsItsActor) {
          peer::StoreRow{.row_key = RowKeyOf("k"),
                         .record = Encoded([] {
                           Record record;
-                          ApplyPut(record, {.dot = {{kA.value, 0}, 9}, .value = "lost"}, nullptr);
+                          ApplyPut(record, {.dot = {{kA.value, 0}, Timestamp(9)}, .value = "lost"}, nullptr);
                           return record;
                         }())});
   EXPECT_TRUE(node->replica().clock().retire_pending());
 }
 
 TEST_F(NodeTest, AQuorumReadOrAContextThatShowsAnOwnWriteEndsTheActorBeforeItMints) {
-  const Dot lost = {{kA.value, 0}, 9};
+  const Dot lost = {{kA.value, 0}, Timestamp(9)};
   Record record;
   ApplyPut(record, {.dot = lost, .value = "lost"}, nullptr);
   Call(DeleteCall{.key = "k"});
@@ -318,7 +321,7 @@ TEST_F(NodeTest, AQuorumReadOrAContextThatShowsAnOwnWriteEndsTheActorBeforeItMin
   EXPECT_TRUE(out.commits.empty());
   Commit();
   ASSERT_EQ(out.commits.size(), 1u);
-  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->seen.CounterOf({kA.value, 0}), 9u);
+  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->seen.CounterOf({kA.value, 0}), Timestamp(9));
 
   Restart(std::nullopt);
   Call(PutCall{.key = "k2", .value = "v", .context = EncodeContext({.seen = record.seen}, kDefault, "k2")});
@@ -341,7 +344,7 @@ TEST_F(NodeTest, AFailedCommitSaysNoEndsTheActorAndForgetsTheRow) {
 }
 
 TEST_F(NodeTest, AFailedStoreOfAPeerIsAnsweredWithItsCode) {
-  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   Sent();
   Commit(absl::ResourceExhaustedError("full"));
   const std::vector<Outbox::Send> answers = Sent();
@@ -362,13 +365,13 @@ TEST_F(NodeTest, AClockThatCouldNotBeSavedIsTriedAgainAtOnce) {
 }
 
 TEST_F(NodeTest, APeersStoreIsConfirmedWhenItIsDurable) {
-  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   EXPECT_TRUE(Sent().empty());
-  Answer(kB, 6, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(kB, 6, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   EXPECT_TRUE(Sent().empty()) << "also what changes nothing";
   Commit();
   EXPECT_EQ(Sent().size(), 2u);
-  Answer(kB, 7, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 1))});
+  Answer(kB, 7, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(1)))});
   EXPECT_EQ(Sent().size(), 1u) << "it is durable already";
   EXPECT_TRUE(out.commits.empty());
 }

@@ -15,7 +15,7 @@ struct StepFilterTest : testing::Test {
   // The wall clock is `ahead_ms` at that second. Returns how far the node's time is ahead.
   int64_t Believed(int64_t second, int64_t ahead_ms, int64_t slept_ms = 0) {
     const int64_t true_ms = kStartMs + 1000 * second + slept_ms;
-    const Now reading = {Seconds(500 + second), static_cast<uint64_t>(true_ms + ahead_ms), slept_ms};
+    const Now reading = {Instant(Seconds(500 + second)), static_cast<uint64_t>(true_ms + ahead_ms), slept_ms};
     filter.Observe(reading);
     return static_cast<int64_t>(filter.Filtered(reading).wall_ms) - true_ms;
   }

@@ -32,7 +32,14 @@ struct TurnOfA {
   Laggards laggards;
   Links links;
   Conditions conditions;
-  Turn turn{{.steady = Seconds(1), .wall_ms = 1'000'000}, kA, layouts, up, out, laggards, links, conditions};
+  Turn turn{{.steady = Instant(Seconds(1)), .wall_ms = 1'000'000},
+            kA,
+            layouts,
+            up,
+            out,
+            laggards,
+            links,
+            conditions};
 
   // Whom something was sent to, in order, and forgets it.
   std::vector<NodeId> Asked() {
@@ -53,7 +60,7 @@ inline RecordBytes Encoded(const Record& record) {
 }
 
 // One value under one dot of a node's first incarnation.
-inline Record RecordOf(const std::string& value, NodeId node, uint64_t counter) {
+inline Record RecordOf(const std::string& value, NodeId node, Timestamp counter) {
   Record record;
   ApplyPut(record, {.dot = {{node.value, 1}, counter}, .value = value}, nullptr);
   return record;

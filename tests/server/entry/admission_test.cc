@@ -36,7 +36,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   // The places of what the lane was handed since.
   std::vector<uint32_t> Begun() {
     std::vector<Input> inputs;
-    inbox_.Drain(absl::ZeroDuration(), inputs);
+    inbox_.Drain(Duration(), inputs);
     std::vector<uint32_t> places;
     places.reserve(inputs.size());
     for (const Input& input : inputs) places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));
@@ -44,7 +44,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   }
 
   using Places = std::vector<uint32_t>;
-  Now now_{.steady = Seconds(1000)};
+  Now now_{.steady = Instant(Seconds(1000))};
   LaneInbox inbox_;
   Calls calls_;
   Admission admission_{{.bytes = kBytesMax, .waiting_calls = 3}, *this, inbox_, calls_};
@@ -111,10 +111,10 @@ TEST_F(AdmissionTest, OneCallFitsAlways) {
 
 TEST_F(AdmissionTest, WhoWaitedForHalfOfTheTimeIsRefused) {
   for (int i = 0; i < 2; ++i) Put(100'000);
-  now_.steady = now_.steady + Seconds(5) - Micros{1};
+  now_.steady = now_.steady + Seconds(5) - Duration(1);
   admission_.Tick();
   EXPECT_EQ(refused_, Places{});
-  now_.steady = now_.steady + Micros{1};
+  now_.steady = now_.steady + Duration(1);
   admission_.Tick();
   EXPECT_EQ(refused_, Places{1});
   EXPECT_EQ(admission_.refused(), 1u);

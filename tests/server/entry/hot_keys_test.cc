@@ -29,14 +29,14 @@ TEST(HotKeysTest, CallsWithoutAKeyAreNotCounted) {
 
 TEST(HotKeysTest, WhatIsNoLongerHotIsForgottenWithinAMinute) {
   RecentHotKeys hot;
-  for (int i = 0; i < 100'000; ++i) hot.Note(Get("earlier"), Seconds(30));
-  for (int i = 0; i < 1000; ++i) hot.Note(Get("now"), Seconds(89));
-  EXPECT_EQ(hot.Look(Seconds(89)).keys.at(0).key, "earlier");
-  ASSERT_EQ(hot.Look(Seconds(90)).keys.size(), 1u);
-  EXPECT_EQ(hot.Look(Seconds(90)).keys[0].key, "now");
-  EXPECT_EQ(hot.Look(Seconds(120)).calls, 0u);
-  for (int i = 0; i < 1000; ++i) hot.Note(Get("later"), Seconds(150));
-  EXPECT_EQ(hot.Look(Seconds(150)).keys.size(), 1u);
+  for (int i = 0; i < 100'000; ++i) hot.Note(Get("earlier"), Instant(Seconds(30)));
+  for (int i = 0; i < 1000; ++i) hot.Note(Get("now"), Instant(Seconds(89)));
+  EXPECT_EQ(hot.Look(Instant(Seconds(89))).keys.at(0).key, "earlier");
+  ASSERT_EQ(hot.Look(Instant(Seconds(90))).keys.size(), 1u);
+  EXPECT_EQ(hot.Look(Instant(Seconds(90))).keys[0].key, "now");
+  EXPECT_EQ(hot.Look(Instant(Seconds(120))).calls, 0u);
+  for (int i = 0; i < 1000; ++i) hot.Note(Get("later"), Instant(Seconds(150)));
+  EXPECT_EQ(hot.Look(Instant(Seconds(150))).keys.size(), 1u);
 }
 
 }  // namespace

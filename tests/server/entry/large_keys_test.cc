@@ -10,7 +10,7 @@ TEST(LargeKeys, KeepsTheLargestForAnHour) {
   LargeKeys large;
   const auto put = [&](size_t key, size_t kibibytes, int64_t second) {
     large.Note(PutCall{.key = std::to_string(key), .value = std::string(kibibytes << 10, 'v')},
-               Seconds(second));
+               Instant(Seconds(second)));
   };
   put(0, 15, 0);
   EXPECT_TRUE(large.Look({}).empty());
@@ -19,7 +19,7 @@ TEST(LargeKeys, KeepsTheLargestForAnHour) {
   ASSERT_EQ(large.Look({}).size(), LargeKeys::kPlaces);
   EXPECT_EQ(large.Look({}).front().key, "40");
   EXPECT_EQ(large.Look({}).back().key, "32");
-  EXPECT_EQ(large.Look(Seconds(3601)).size(), 1U);
+  EXPECT_EQ(large.Look(Instant(Seconds(3601))).size(), 1U);
 }
 
 }  // namespace

@@ -7,13 +7,13 @@ namespace gyre {
 namespace {
 
 struct PauseMeterTest : testing::Test {
-  void Tick(size_t times, Micros apart = PauseMeter::kTickEvery) {
+  void Tick(size_t times, Duration apart = PauseMeter::kTickEvery) {
     for (size_t i = 0; i < times; ++i) meter.Tick(now = now + apart);
   }
-  int64_t recent_ms() const { return meter.Recent(now).value / 1000; }
+  int64_t recent_ms() const { return meter.Recent(now).count() / 1000; }
 
   PauseMeter meter;
-  Micros now = Seconds(1000);
+  Instant now{Seconds(1000)};
 };
 
 TEST_F(PauseMeterTest, LateTicksAreNoPause) {
@@ -26,7 +26,7 @@ TEST_F(PauseMeterTest, APauseCountsBeforeItsTickAndForTenTicks) {
   Tick(1);
   now = now + Seconds(3);
   EXPECT_EQ(recent_ms(), 3000);
-  Tick(1, Micros{});
+  Tick(1, Duration());
   Tick(PauseMeter::kTicksRemembered - 1);
   EXPECT_EQ(recent_ms(), 3000);
   Tick(1);

@@ -66,7 +66,7 @@ class SharesTest : public testing::Test, protected Clock, protected Waiter {
   // What the lane was handed since.
   Places Begun() {
     std::vector<Input> inputs;
-    inbox_.Drain(absl::ZeroDuration(), inputs);
+    inbox_.Drain(Duration(), inputs);
     Places places;
     for (const Input& input : inputs) {
       places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));
@@ -74,10 +74,10 @@ class SharesTest : public testing::Test, protected Clock, protected Waiter {
     }
     return places;
   }
-  void Pass(Micros time) { now_.steady = now_.steady + time; }
+  void Pass(Duration time) { now_.steady = now_.steady + time; }
   Shares::Load LoadOf(const std::string& keyspace) { return shares_.LoadByKeyspace().at(keyspace); }
 
-  Now now_{.steady = Seconds(1000)};
+  Now now_{.steady = Instant(Seconds(1000))};
   LaneInbox inbox_;
   Calls calls_;
   ClusterState state_;

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "storage/time/steady_now.h"
+#include "server/lane/machine_clock.h"
 
 namespace gyre {
 namespace {
@@ -20,13 +20,13 @@ class LaneInboxTest : public testing::Test, public LaneInbox::Lender {
   LaneInboxTest() {
     drained_ = std::async(std::launch::async, [this] {
       std::vector<Input> inputs;
-      inbox_.Drain(absl::InfiniteDuration(), inputs, this);
+      inbox_.Drain(Seconds(3600), inputs, this);
       return inputs.size();
     });
   }
   void SetUp() override {
-    const absl::Time give_up = SteadyNow() + absl::Minutes(1);
-    while (!Bring(0)) ASSERT_LT(SteadyNow(), give_up);
+    const Instant give_up = SteadyInstant() + Seconds(60);
+    while (!Bring(0)) ASSERT_LT(SteadyInstant(), give_up);
   }
   void TearDown() override { inbox_.Close(); }
 
@@ -54,7 +54,7 @@ class LaneInboxTest : public testing::Test, public LaneInbox::Lender {
   LaneInbox inbox_;
   std::vector<size_t> turns_;  // the inputs of each borrowed one
   std::function<void()> in_turn_ = [] {};
-  LaneInbox::NextTurn next_ = {absl::InfiniteDuration(), true};
+  LaneInbox::NextTurn next_ = {Seconds(3600), true};
   std::future<size_t> drained_;
 };
 
@@ -62,7 +62,7 @@ TEST_F(LaneInboxTest, SmallInputsWakeNobody) {
   EXPECT_TRUE(Bring(1));
   EXPECT_TRUE(Bring(4, 4, LaneInbox::kBorrowedBytesMax));
   EXPECT_EQ(turns_, (std::vector<size_t>{1, 4}));
-  EXPECT_GT(inbox_.borrowed_time(), absl::ZeroDuration());
+  EXPECT_GT(inbox_.borrowed_time(), Duration());
   inbox_.Push(Drain{});
   ExpectWokenWith(1);
   EXPECT_FALSE(Bring(1)) << "the lane's thread has the turn";
@@ -77,13 +77,13 @@ TEST_F(LaneInboxTest, ManyOrLargeInputsAreLeftToItsThread) {
 }
 
 TEST_F(LaneInboxTest, ATurnAgesOnlyWhileItRuns) {
-  EXPECT_EQ(inbox_.turn_age(), absl::ZeroDuration());
-  in_turn_ = [this] { EXPECT_GT(inbox_.turn_age(), absl::ZeroDuration()); };
+  EXPECT_EQ(inbox_.turn_age(), Duration());
+  in_turn_ = [this] { EXPECT_GT(inbox_.turn_age(), Duration()); };
   EXPECT_TRUE(Bring(1));
-  EXPECT_EQ(inbox_.turn_age(), absl::ZeroDuration());
+  EXPECT_EQ(inbox_.turn_age(), Duration());
   inbox_.Push(Drain{});
   ExpectWokenWith(1);
-  EXPECT_GT(inbox_.turn_age(), absl::ZeroDuration());
+  EXPECT_GT(inbox_.turn_age(), Duration());
 }
 
 TEST_F(LaneInboxTest, TurnsNeverOverlap) {
@@ -99,13 +99,13 @@ TEST_F(LaneInboxTest, TurnsNeverOverlap) {
 }
 
 TEST_F(LaneInboxTest, AnEarlierDeadlineWakesItsThread) {
-  next_.within = absl::Milliseconds(1);
+  next_.within = Millis(1);
   EXPECT_TRUE(Bring(1));
   ExpectWokenWith(0);
 }
 
 TEST_F(LaneInboxTest, ADeadlineWaitsForABorrowedTurn) {
-  next_.within = absl::Milliseconds(100);
+  next_.within = Millis(100);
   EXPECT_TRUE(Bring(1));
   in_turn_ = [this] { EXPECT_EQ(drained_.wait_for(300ms), std::future_status::timeout); };
   Bring(1);  // on a busy machine the deadline may come first

@@ -65,7 +65,7 @@ class LaneTest : public testing::Test,
   static ClientCall PutOf(uint64_t ticket, const std::string& key, const std::string& value) {
     return {{ticket},
             PutCall{.key = key, .value = value, .w = ReplicaCount{ReplicaCount::How::kOne, 0}},
-            Seconds(10)};
+            Instant(Seconds(10))};
   }
   static FromPeer StoreOf(OpId op, const std::string& key, const Record& record) {
     return {kB, {1}, {op, peer::StoreRow{.row_key = RowKeyOf(key), .record = Encoded(record)}}};
@@ -110,7 +110,7 @@ class LaneTest : public testing::Test,
   void ReadSums(SumRequest) override {}
   void Commit(Batch batch) override { commits_.push_back(std::move(batch)); }
 
-  Micros now_ = Seconds(1);
+  Instant now_{Seconds(1)};
   bool reads_wait_ = true;
   std::set<std::string> uncached_;
   std::vector<std::string> cached_reads_;
@@ -132,7 +132,7 @@ class LaneTest : public testing::Test,
 // Gets of a node's own clients and its peers' alike: what was read leaves before more is read.
 TEST_F(LaneTest, LargeRowsAreReadOverSeveralTurns) {
   constexpr int kRows = 100;
-  const RecordBytes large = Encoded(RecordOf(std::string(1 << 20, 'v'), kA, 5));
+  const RecordBytes large = Encoded(RecordOf(std::string(1 << 20, 'v'), kA, Timestamp(5)));
   std::vector<Input> inputs;
   for (int i = 0; i < kRows; ++i) {
     rows_[RowKeyOf(std::to_string(i))] = large;
@@ -147,7 +147,7 @@ TEST_F(LaneTest, LargeRowsAreReadOverSeveralTurns) {
     EXPECT_LE(now, 16u);
     answered += now;
     ++turns;
-    EXPECT_EQ(lane_.next_deadline() == Micros{0}, answered < kRows);
+    EXPECT_EQ(lane_.next_deadline() == Instant(), answered < kRows);
   } while (answered < kRows && turns < kRows);
   EXPECT_EQ(answered, static_cast<size_t>(kRows));
   EXPECT_EQ(turns, 7) << "16 rows in each";
@@ -173,7 +173,7 @@ TEST_F(LaneTest, ABatchEndsAtItsLimitAndTheRestFollows) {
   constexpr size_t kValue = 1 << 20;
   for (int i = 0; i < 10; ++i) {
     const std::string key = "k" + std::to_string(i);
-    Turn(StoreOf(static_cast<OpId>(100 + i), key, RecordOf(std::string(kValue, 'v'), kB, 7)));
+    Turn(StoreOf(static_cast<OpId>(100 + i), key, RecordOf(std::string(kValue, 'v'), kB, Timestamp(7))));
   }
   EndCommit();
   std::vector<size_t> rows;
@@ -191,7 +191,7 @@ TEST_F(LaneTest, ABatchEndsAtItsLimitAndTheRestFollows) {
 TEST_F(LaneTest, OnlyALargeBatchStartsBeforeTheRestOfTheTurn) {
   // Two rows wait for the disk. A third arrives in the turn in which the batch before them ends.
   const auto rows_of_next_batch = [&](const std::string& key, size_t bytes) {
-    const Record record = RecordOf(std::string(bytes, 'v'), kB, 7);
+    const Record record = RecordOf(std::string(bytes, 'v'), kB, Timestamp(7));
     Turn(StoreOf(50, key + "0", record));
     Turn(StoreOf(51, key + "1", record), StoreOf(52, key + "2", record));
     Batch ended = std::exchange(commits_, {}).at(0);
@@ -205,8 +205,8 @@ TEST_F(LaneTest, OnlyALargeBatchStartsBeforeTheRestOfTheTurn) {
 }
 
 TEST_F(LaneTest, AWriteIsConfirmedAlthoughTheRowThatItMetWasLostWithItsBatch) {
-  Turn(StoreOf(50, "cart", RecordOf("milk", kC, 9)));
-  FromPeer checked = StoreOf(51, "cart", RecordOf("tea", kB, 7));
+  Turn(StoreOf(50, "cart", RecordOf("milk", kC, Timestamp(9))));
+  FromPeer checked = StoreOf(51, "cart", RecordOf("tea", kB, Timestamp(7)));
   std::get<peer::StoreRow>(checked.message.body).check = peer::OrderCheck::kAboveAll;
   Turn(std::move(checked));
   EndCommit(absl::UnavailableError("the disk has failed"));
@@ -216,7 +216,7 @@ TEST_F(LaneTest, AWriteIsConfirmedAlthoughTheRowThatItMetWasLostWithItsBatch) {
 }
 
 TEST_F(LaneTest, NobodyIsToldBeforeItIsDurable) {
-  Turn(PutOf(1, "mine", "v"), StoreOf(50, "theirs", RecordOf("v", kB, 7)));
+  Turn(PutOf(1, "mine", "v"), StoreOf(50, "theirs", RecordOf("v", kB, Timestamp(7))));
   EXPECT_TRUE(replies_.empty());
   EXPECT_TRUE(Confirmed().empty());
   ASSERT_EQ(sent_.size(), 2u) << "the other replicas store it meanwhile";
@@ -251,13 +251,15 @@ TEST_F(LaneTest, AReadSeesOnlyWhatIsDurable) {
 // What waits was made on top of the batch that failed: it goes on top of what the disk holds instead, and
 // only the first change of a row does.
 TEST_F(LaneTest, AfterAFailedBatchWhatWaitsIsOnTopOfWhatTheDiskHolds) {
-  Turn(StoreOf(1, "k", RecordOf("old", kB, 5)));
+  Turn(StoreOf(1, "k", RecordOf("old", kB, Timestamp(5))));
   EndCommit();
   const RecordBytes old = rows_.at(RowKeyOf("k"));
-  Turn(StoreOf(2, "k", RecordOf("lost", kB, 6)), StoreOf(3, "new", RecordOf("lost", kB, 6)));
-  Turn(StoreOf(4, "k", RecordOf("next", kB, 7)), StoreOf(5, "new", RecordOf("next", kB, 7)),
-       StoreOf(6, "other", RecordOf("v", kB, 7)));
-  Turn(StoreOf(7, "k", RecordOf("last", kB, 8)));
+  Turn(StoreOf(2, "k", RecordOf("lost", kB, Timestamp(6))),
+       StoreOf(3, "new", RecordOf("lost", kB, Timestamp(6))));
+  Turn(StoreOf(4, "k", RecordOf("next", kB, Timestamp(7))),
+       StoreOf(5, "new", RecordOf("next", kB, Timestamp(7))),
+       StoreOf(6, "other", RecordOf("v", kB, Timestamp(7))));
+  Turn(StoreOf(7, "k", RecordOf("last", kB, Timestamp(8))));
   Forget();
   EndCommit(absl::UnavailableError("input/output error"));
   EXPECT_EQ(Confirmed(), (std::map<OpId, absl::StatusCode>{{2, absl::StatusCode::kUnavailable},
@@ -276,7 +278,7 @@ TEST_F(LaneTest, AfterAFailedBatchWhatWaitsIsOnTopOfWhatTheDiskHolds) {
 }
 
 TEST_F(LaneTest, AfterAFailedBatchTheRowIsReadAnew) {
-  Turn(StoreOf(1, "k", RecordOf("lost", kB, 6)));
+  Turn(StoreOf(1, "k", RecordOf("lost", kB, Timestamp(6))));
   EndCommit(absl::UnavailableError("input/output error"));
   Forget();
   Turn(FetchOf(2, "k"));
@@ -308,7 +310,7 @@ TEST_F(LaneTest, ACachedRowDoesNotWaitForThoseOnDisk) {
   EXPECT_EQ(stats_.Read().disk_reads_waiting, 2u);
   EXPECT_FALSE(lane_.idle());
 
-  const RecordBytes record = Encoded(RecordOf("v", kB, 7));
+  const RecordBytes record = Encoded(RecordOf("v", kB, Timestamp(7)));
   Turn(RowRead{RowKeyOf("b"), RecordBytes()}, RowRead{RowKeyOf("a"), record}, FetchOf(5, "cached"));
   EXPECT_EQ(answered(), (std::vector<OpId>{2, 1, 3, 5}));
   EXPECT_EQ(taken_bytes_, record->size());
@@ -361,7 +363,7 @@ TEST_F(LaneTest, APageThatHasWaitedTooLongIsRefused) {
   now_ = now_ + Lane::kPageWaitMax;
   Turn(FetchOf(100, "key"));
   EXPECT_TRUE(refused().empty());
-  now_ = now_ + Micros{1};
+  now_ = now_ + Duration(1);
   Turn(FetchOf(101, "key"));
   EXPECT_EQ(refused(), std::vector<OpId>{Lane::kClientsPagesMax + 1});
 }

@@ -142,7 +142,7 @@ TEST(LaneThread, LendsItsTurnsToSingleCalls) {
     EXPECT_TRUE(node.replies().Await(call + 1).at(call).status.ok());
   }
   EXPECT_TRUE(node.End());
-  EXPECT_GT(node.inbox().borrowed_time(), absl::ZeroDuration());
+  EXPECT_GT(node.inbox().borrowed_time(), Duration());
 }
 
 // Calls that are pushed while the node ends are answered too, well or with "shutting down".

@@ -55,7 +55,7 @@ class ReadersTest : public testing::Test, protected Clock {
   // Waits for more answers, and returns their bytes.
   size_t Take() {
     std::vector<Input> inputs;
-    inbox_.Drain(absl::InfiniteDuration(), inputs);
+    inbox_.Drain(Seconds(3600), inputs);
     size_t bytes = 0;
     for (const Input& input : inputs) {
       const auto& read = std::get<RowRead>(input);
@@ -64,7 +64,7 @@ class ReadersTest : public testing::Test, protected Clock {
     }
     return bytes;
   }
-  Now Read() override { return {.steady = {micros_.load()}}; }
+  Now Read() override { return {.steady = Instant(Duration(micros_.load()))}; }
 
   absl::Mutex mutex_;
   size_t blocked_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -105,7 +105,7 @@ TEST_F(ReadersTest, BackgroundPagesLeaveTheFurtherThreadsToClients) {
   // A free thread prefers background work, so it reads this page only because it may take no more of that.
   readers_.ReadPage({.op = 101, .page = {RowKeyFloor(2, 0), RowKeyFloor(3, 0), 10, 1000}});
   std::vector<Input> inputs;
-  inbox_.Drain(absl::InfiniteDuration(), inputs);
+  inbox_.Drain(Seconds(3600), inputs);
   ASSERT_EQ(inputs.size(), 1u);
   EXPECT_EQ(std::get<PageRead>(inputs[0]).request.op, 101u);
   const absl::MutexLock lock(&mutex_);
@@ -118,7 +118,7 @@ TEST_F(ReadersTest, APageDoesNotWaitForRows) {
   AwaitBlocked(Readers::kRowThreads);
   readers_.ReadPage({.op = 7, .page = {RowKeyFloor(2, 0), RowKeyFloor(3, 0), 10, 1000}});
   std::vector<Input> inputs;
-  inbox_.Drain(absl::InfiniteDuration(), inputs);
+  inbox_.Drain(Seconds(3600), inputs);
   ASSERT_EQ(inputs.size(), 1u);
   EXPECT_EQ(std::get<PageRead>(inputs[0]).request.op, 7u);
 }
@@ -127,7 +127,7 @@ TEST_F(ReadersTest, RowsThatHaveWaitedTooLongAreRefused) {
   Block(Readers::kRowThreads);
   readers_.ReadRows(Keys(0, Readers::kRowThreads + 2));
   AwaitBlocked(Readers::kRowThreads);
-  micros_ = Readers::kWaitMax.value;
+  micros_ = Readers::kWaitMax.count();
   readers_.ReadRows(Keys(100, 1));
   EXPECT_EQ(readers_.refused(), 0u);
   ++micros_;

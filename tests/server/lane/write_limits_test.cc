@@ -24,11 +24,11 @@ TEST(WriteLimits, TheLessIsFreeTheLessIsWritten) {
 }
 
 TEST(WriteLimits, PausesGrowEvenlyAndStayShort) {
-  EXPECT_EQ(PauseBefore(kOneMiB, 0), absl::ZeroDuration());
-  EXPECT_EQ(PauseBefore(kOneMiB, 0.5), absl::Milliseconds(125));
-  EXPECT_EQ(PauseBefore(kOneMiB / 8, 1), absl::Milliseconds(125));
-  EXPECT_EQ(PauseBefore(kOneMiB / 8, 7), absl::Milliseconds(125));
-  EXPECT_EQ(PauseBefore(4 * kOneMiB, 1), absl::Milliseconds(250));
+  EXPECT_EQ(PauseBefore(kOneMiB, 0), Duration());
+  EXPECT_EQ(PauseBefore(kOneMiB, 0.5), Millis(125));
+  EXPECT_EQ(PauseBefore(kOneMiB / 8, 1), Millis(125));
+  EXPECT_EQ(PauseBefore(kOneMiB / 8, 7), Millis(125));
+  EXPECT_EQ(PauseBefore(4 * kOneMiB, 1), Millis(250));
 }
 
 TEST(WriteLimits, HintsYieldBelowTwiceTheReserve) {

@@ -20,7 +20,7 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
   for (int i = 0; i < 1000; ++i) {
     Message message = {
         any(64), peer::StoreRow{std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v'),
-                                any(64), NodeId{i % 11 == 0 ? 5U : 0U}, i % 7 == 0, i % 13 == 0}};
+                                Timestamp(any(64)), NodeId{i % 11 == 0 ? 5U : 0U}, i % 7 == 0, i % 13 == 0}};
     auto& store = std::get<peer::StoreRow>(message.body);
     store.check = static_cast<peer::OrderCheck>(random() % 3);
     store.attempt = {{any(64), any(64)}, any(64), static_cast<uint8_t>(random() % 4)};
@@ -29,7 +29,7 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
       peer::FetchPageReply page = {.code = static_cast<absl::StatusCode>(any(3)),
                                    .complete = i % 2 == 0,
                                    .skipped = i % 5 == 0,
-                                   .cut = any(64),
+                                   .cut = Timestamp(any(64)),
                                    .contested = std::vector<uint32_t>(any(2), 300),
                                    .expects_hints = i % 4 == 0};
       page.rows.resize(any(5));

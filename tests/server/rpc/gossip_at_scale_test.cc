@@ -52,8 +52,8 @@ class GossipAtScale : public testing::Test {
 
   static constexpr uint64_t kWeighed = 16;  // one message of so many is encoded, to know its size
 
-  bool Settles(Micros at_most) {
-    for (const Micros end = cluster_.now() + at_most; cluster_.now() < end;) {
+  bool Settles(Duration at_most) {
+    for (const Instant end = cluster_.now() + at_most; cluster_.now() < end;) {
       cluster_.Run(Millis(20));
       if (cluster_.Agreed()) return true;
     }
@@ -62,15 +62,15 @@ class GossipAtScale : public testing::Test {
 
   // How long a change takes until all nodes have its layout, the voting included.
   int RoundsUntilAgreed(uint64_t ticket) {
-    const Micros begun = cluster_.now();
+    const Instant begun = cluster_.now();
     const bool answered =
         cluster_.RunUntil(Seconds(30), [&] { return cluster_.AnswerTo(ticket) != nullptr; });
     EXPECT_TRUE(answered);
     if (!answered) return kRoundsMost + 1;
     EXPECT_TRUE(cluster_.AnswerTo(ticket)->ok()) << *cluster_.AnswerTo(ticket);
-    EXPECT_TRUE(Settles({FailureDetector::kRound.value * kRoundsMost}));
-    const int64_t round = FailureDetector::kRound.value;
-    return static_cast<int>((cluster_.now().value - begun.value + round - 1) / round);
+    EXPECT_TRUE(Settles(FailureDetector::kRound * kRoundsMost));
+    const int64_t round = FailureDetector::kRound.count();
+    return static_cast<int>(((cluster_.now() - begun).count() + round - 1) / round);
   }
 
   void Report(const char* what, int rounds) {
@@ -96,7 +96,7 @@ TEST_F(GossipAtScale, AChangeIsEverywhereWithinFifteenRounds) {
          RoundsUntilAgreed(cluster_.Create(kNodes / 2, Seconds(30))));
 
   messages_ = bytes_ = 0;
-  const Micros begun = cluster_.now();
+  const Instant begun = cluster_.now();
   MemberChanges changes;
   changes.add.push_back({.node = IdOf(kNodes), .zone = "zone1"});
   const View& base = *cluster_[7].view();
@@ -105,7 +105,7 @@ TEST_F(GossipAtScale, AChangeIsEverywhereWithinFifteenRounds) {
              7, Seconds(30),
              LayoutChange::Members{
                  .changes = changes, .base_digest = base.digest, .base_epoch = base.layout.epoch})));
-  const double seconds = static_cast<double>(cluster_.now().value - begun.value) / 1e6;
+  const double seconds = static_cast<double>((cluster_.now() - begun).count()) / 1e6;
   std::printf("during that: %.0f bytes a node and second\n", static_cast<double>(bytes_) / seconds / kNodes);
 }
 

@@ -1,6 +1,7 @@
 // Messages whose types in the core differ from those on the wire have the bytes that release 0.6 sends and
 // expects. The simulator cannot check that, because it passes the core's values.
 #include <absl/strings/escaping.h>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "server/rpc/peer/convert_peer.h"
@@ -28,17 +29,17 @@ Body ExpectBytes(const Body& body, const std::string& hex, OpId op = 7) {
 }
 
 TEST(PeerBytes, OfAHeartbeat) {
-  ExpectBytes(peer::Heartbeat{{.ready = 1,
-                               .confirmed = 2,
-                               .exchanged = 3,
-                               .cut = 4,
-                               .gc_watermark = 5,
+  ExpectBytes(peer::Heartbeat{{.ready = Timestamp(1),
+                               .confirmed = Timestamp(2),
+                               .exchanged = Timestamp(3),
+                               .cut = Timestamp(4),
+                               .gc_watermark = Timestamp(5),
                                .incomplete = true,
-                               .kept_cut = 6},
+                               .kept_cut = Timestamp(6)},
                               {.wall_ms = 7,
-                               .steady = {8},
-                               .echo = {9},
-                               .ahead = 10,
+                               .steady = Instant(Duration(8)),
+                               .echo = Instant(Duration(9)),
+                               .ahead = Timestamp(10),
                                .checked_least_ms = 11,
                                .checked_most_ms = 12}},
               "0807724c09010000000000000011020000000000000019030000000000000021040000000000000029050000000000"
@@ -66,25 +67,43 @@ TEST(PeerBytes, OfEachVote) {
       {kOtherLayout, "080782010b080a110300000000000000"}, {kBusy, "080782010b0808110300000000000000"},
       {kFailed, "080782010b080f110300000000000000"}};
   for (const auto& [result, hex] : votes) {
-    const peer::Vote vote = {.result = result, .ballot = 3, .error = absl::StatusCode::kDataLoss};
+    const peer::Vote vote = {.result = result, .ballot = Timestamp(3), .error = absl::StatusCode::kDataLoss};
     EXPECT_EQ(ExpectBytes(vote, hex).result, result);
   }
 }
 
-// Release 0.7 would ignore the token and the cut of a Propose, and store its row without any check.
-TEST(PeerBytes, OfAnOfferAreNotThoseOfAnAccept) {
-  const peer::Propose offer = {.row_key = MakeRowKey(1, 2, "k"),
-                               .ballot = kBallotStep,
-                               .known = 3,
-                               .record = EncodeRegister({}, kBallotStep),
-                               .token = 4,
-                               .cut = 5};
+// Returns the message on the wire, and expects that it is read as it was sent.
+template <typename Request>
+v1::PeerMessage WireOf(const Request& request) {
   v1::PeerMessage wire;
-  FromMessage({7, offer}, wire);
-  ASSERT_EQ(wire.body_case(), v1::PeerMessage::kOffer);
-  const auto read = std::get<peer::Propose>(ToMessage(v1::PeerMessage(wire)).value().body);
-  EXPECT_EQ(std::tie(read.row_key, read.ballot, read.known, *read.record, read.token, read.cut),
-            std::tie(offer.row_key, offer.ballot, offer.known, *offer.record, offer.token, offer.cut));
+  FromMessage({7, peer::Propose{MakeRowKey(1, 2, "k"), request}}, wire);
+  Message read = ToMessage(v1::PeerMessage(wire)).value();
+  EXPECT_TRUE(std::holds_alternative<Request>(std::get<peer::Propose>(read.body).request));
+  v1::PeerMessage again;
+  FromMessage(std::move(read), again);
+  EXPECT_EQ(again.SerializeAsString(), wire.SerializeAsString());
+  return wire;
+}
+
+TEST(PeerBytes, TellTheRequestsOfPaxosApart) {
+  const RecordBytes record = EncodeRegister({}, Timestamp(kBallotStep));
+  const auto fields = [](const v1::Propose& wire) {
+    return std::tuple(wire.ballot(), wire.known(), wire.record(), wire.room());
+  };
+  EXPECT_THAT(fields(WireOf(peer::Read{Timestamp(3)}).propose()), testing::FieldsAre(0U, 3U, "", 0U));
+  EXPECT_THAT(
+      fields(WireOf(peer::Prepare{Timestamp(kBallotStep), Timestamp(3), peer::Room::kDeletes}).propose()),
+      testing::FieldsAre(4096U, 3U, "", 1U));
+  EXPECT_THAT(fields(WireOf(peer::Accept{record}).propose()), testing::FieldsAre(0U, 0U, *record, 2U));
+
+  v1::PeerMessage wire = WireOf(peer::Offer{.ballot = Timestamp(kBallotStep),
+                                            .base = Timestamp(3),
+                                            .record = record,
+                                            .token = 4,
+                                            .cut = Timestamp(5)});
+  EXPECT_THAT(fields(wire.offer().proposal()), testing::FieldsAre(4096U, 3U, *record, 2U));
+  EXPECT_EQ(wire.offer().token(), 4U);
+  EXPECT_EQ(wire.offer().cut(), 5U);
   wire.mutable_offer()->clear_token();
   EXPECT_FALSE(ToMessage(std::move(wire)).ok());
 }

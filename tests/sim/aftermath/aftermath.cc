@@ -30,7 +30,8 @@ Report PlayAftermath(const Options& options) {
   World& world = cluster.world();
   cluster.Run(world.random().Between(Seconds(3), Seconds(25)));
   play(cluster);
-  return {world.violations(), world.counts(), world.now(), {}, world.digest(), world.verdicts()};
+  return {world.violations(), world.counts(),  world.now().time_since_epoch(), {},
+          world.digest(),     world.verdicts()};
 }
 
 GetResult GetFromAll(CalmCluster& cluster, const std::string& keyspace, const std::string& key) {

@@ -17,7 +17,7 @@ class ClockStep {
     world_.Add(Count::kClockJumps);
     world_.Trace("clocks", [&] {
       return std::to_string(wrong_) + " step by " + std::to_string(step_ms_) + " ms for " +
-             std::to_string(lasts_.value / 1000) + " ms" + (restarts_ ? ", and one node restarts" : "");
+             std::to_string(lasts_.count() / 1000) + " ms" + (restarts_ ? ", and one node restarts" : "");
     });
     // The last node never gets a value "earlier", so it has to stamp "later" without having seen that.
     if (cluster_.size() >= 3) {
@@ -62,7 +62,7 @@ class ClockStep {
   }
 
   void StepAndWrite() {
-    const Micros end = world_.now() + lasts_;
+    const Instant end = world_.now() + lasts_;
     for (size_t node = 0; node < wrong_; ++node) {
       cluster_.node(node).JumpWallClock(step_ms_);
       world_.At(end, [&stepped = cluster_.node(node), back = -step_ms_] { stepped.JumpWallClock(back); });
@@ -93,7 +93,7 @@ class ClockStep {
 
   void JudgeTimestamp(const std::string& key) {
     for (const ReadValue& value : GetFromAll(cluster_, "lww", key).values) {
-      const int64_t ahead_ms = static_cast<int64_t>(MillisOfCounter(value.dot.counter)) - world_.wall_ms();
+      const int64_t ahead_ms = static_cast<int64_t>(value.dot.counter.millis()) - world_.wall_ms();
       if (std::abs(ahead_ms) > 1000)
         world_.Violated("a new put of " + key + " is stamped " + std::to_string(ahead_ms) + " ms ahead");
     }
@@ -139,8 +139,8 @@ class ClockStep {
   // The clocks of the first so many nodes step.
   const size_t wrong_ = random_.Chance(0.3) ? cluster_.size() : 1 + random_.Below(cluster_.size());
   const int64_t step_ms_ = DrawStep();
-  const Micros lasts_ = random_.Chance(0.5) ? random_.Between(Seconds(1), Seconds(30))
-                                            : random_.Between(Seconds(31), Seconds(90));
+  const Duration lasts_ = random_.Chance(0.5) ? random_.Between(Seconds(1), Seconds(30))
+                                              : random_.Between(Seconds(31), Seconds(90));
   const bool restarts_ = random_.Chance(0.3);  // The first node starts again, with its wrong clock.
 };
 

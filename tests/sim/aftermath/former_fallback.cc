@@ -41,7 +41,7 @@ class FallbackRace {
  private:
   static constexpr char kKeyspace[] = "pairs";
   static constexpr size_t kCarts = 60;
-  static constexpr Micros kRace = Seconds(3);
+  static constexpr Duration kRace = Seconds(3);
 
   struct Cart {
     std::string key;

@@ -31,7 +31,7 @@ class RestoreRace {
   }
 
  private:
-  static constexpr Micros kRace = Seconds(20);
+  static constexpr Duration kRace = Seconds(20);
 
   struct RacedKey {
     std::string keyspace;
@@ -40,7 +40,7 @@ class RestoreRace {
     bool restore_is_acknowledged = false;
   };
 
-  Micros AnyTime() { return random_.Between({}, kRace); }
+  Duration AnyTime() { return random_.Between({}, kRace); }
 
   // Some of them have a fresh tombstone.
   void MakeKeys() {
@@ -64,12 +64,12 @@ class RestoreRace {
   }
 
   void PlanWrites(RacedKey& key) {
-    const Micros restored_at = AnyTime();
+    const Duration restored_at = AnyTime();
     const WriteId id = {random_.Next(), random_.Next()};
     const bool as_page = random_.Chance(0.4);
     world_.In(restored_at, [this, &key, id, as_page] { Restore(key, id, as_page); });
     if (random_.Chance(0.2)) return;
-    const Micros near = restored_at - random_.Skewed({1}, Millis(300));
+    const Duration near = restored_at - random_.Skewed(Duration(1), Millis(300));
     world_.In(random_.Chance(0.5) ? near : AnyTime(), [this, &key] { WriteLive(key); });
   }
 

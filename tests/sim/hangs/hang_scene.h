@@ -37,7 +37,7 @@ struct HangScene {
   size_t AnyOther() { return (first + 1 + random.Below(cluster.size() - 1)) % cluster.size(); }
   uint64_t NowMs() const { return static_cast<uint64_t>(world.wall_ms()); }
   // Returns nullopt if the node has not answered within `patience`.
-  std::optional<CallResult> Try(size_t node, Call call, Micros patience, Micros timeout) {
+  std::optional<CallResult> Try(size_t node, Call call, Duration patience, Duration timeout) {
     const auto reply = std::make_shared<std::optional<CallResult>>();
     cluster.Send(node, std::move(call), [reply](const CallResult& result) { *reply = result; }, timeout);
     world.Await([&] { return reply->has_value(); }, patience, Millis(1));

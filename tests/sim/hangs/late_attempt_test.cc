@@ -15,7 +15,7 @@ class LoneWriter : private HangScene {
         sets_limits_(sets_limits) {}
 
   bool ReadsItsLastWrite() {
-    const Micros delay = random.Between(Seconds(2), random.Chance(0.2) ? Seconds(120) : Seconds(6));
+    const Duration delay = random.Between(Seconds(2), random.Chance(0.2) ? Seconds(120) : Seconds(6));
     PutCall old = NewPut("old");
     SendFirstAttempt(old, delay);
     old.retry = true;
@@ -36,7 +36,7 @@ class LoneWriter : private HangScene {
  private:
   static constexpr uint64_t kWindowMs = 100;
   // A paused process starts a call's timeout only when it reads the call.
-  static constexpr Micros kNoTimeout = Seconds(600);
+  static constexpr Duration kNoTimeout = Seconds(600);
 
   PutCall NewPut(const char* value) {
     return {.keyspace = kKeyspace,
@@ -47,12 +47,12 @@ class LoneWriter : private HangScene {
   }
   uint64_t LimitAfter(uint64_t ms) const { return sets_limits_ ? ms + kWindowMs : 0; }
 
-  void SendFirstAttempt(PutCall& put, Micros delay) {
+  void SendFirstAttempt(PutCall& put, Duration delay) {
     put.timestamp_limit_ms = LimitAfter(cluster.node(cluster.AnyNode()).Time().wall_ms);
     const auto send = [this, put, to = random.Chance(0.5) ? first : cluster.AnyNode()] {
       cluster.Send(to, put, [](const CallResult&) {}, kNoTimeout);
     };
-    const Micros end = world.now() + delay;
+    const Instant end = world.now() + delay;
     switch (random.Below(3)) {
       case 0:  // The node hangs before it reads the attempt.
         cluster.node(first).PauseUntil(end);
@@ -129,8 +129,7 @@ TEST(LateAttempt, ARetryIsStampedAboveItsFloor) {
                        .timestamp_floor_ms = scene.NowMs() + 300};
   ASSERT_EQ(scene.cluster.Ask(0, put).status, absl::OkStatus());
   const CallResult read = scene.cluster.Ask(1, GetCall{.keyspace = "shop", .key = "cart"});
-  EXPECT_EQ(MillisOfCounter(std::get<GetResult>(read.result).values.at(0).dot.counter),
-            put.timestamp_floor_ms + 1);
+  EXPECT_EQ((std::get<GetResult>(read.result).values.at(0).dot.counter).millis(), put.timestamp_floor_ms + 1);
 }
 
 TEST(LateAttempt, AFloorCannotMoveAKeyIntoTheFuture) {

@@ -22,7 +22,7 @@ struct CounterScene : HangScene {
     add.retry = true;
     return add;
   }
-  absl::Status Within(Micros patience, Call call, size_t node, Micros timeout = Millis(300)) {
+  absl::Status Within(Duration patience, Call call, size_t node, Duration timeout = Millis(300)) {
     const std::optional<CallResult> result = Try(node, std::move(call), patience, timeout);
     return result ? result->status : absl::DeadlineExceededError("no reply");
   }
@@ -47,8 +47,8 @@ TEST(SilentReplica, AnotherCoordinatesAndEachAddCountsOnce) {
     SCOPED_TRACE(seed);
     CounterScene scene(seed);
     for (int pause = 0; pause < 4; ++pause) {
-      const Micros end = scene.world.now() + scene.random.Between(Millis(20), Seconds(2));
-      scene.world.In(scene.random.Between({0}, Millis(8)),
+      const Instant end = scene.world.now() + scene.random.Between(Millis(20), Seconds(2));
+      scene.world.In(scene.random.Between(Duration(0), Millis(8)),
                      [&scene, end] { scene.cluster.node(scene.first).PauseUntil(end); });
       for (int add = 0; add < 5; ++add) {
         ASSERT_EQ(scene.Within(Millis(100), scene.NewAdd(), scene.AnyOther()), absl::OkStatus());
@@ -90,7 +90,7 @@ TEST(SilentReplica, ACoordinatorThatWritesKeepsMostOfItsClocksLease) {
     ASSERT_EQ(scene.cluster.Ask(0, PutCall{.keyspace = "shop", .key = "cart"}).status, absl::OkStatus());
     scene.cluster.Run(Millis(20));
     ActorClock copy = scene.cluster.core(0).replica().clock();
-    ASSERT_TRUE(copy.Mint(scene.cluster.node(0).Time().wall_ms + 650, 0, 0)) << put;
+    ASSERT_TRUE(copy.Mint(scene.cluster.node(0).Time().wall_ms + 650, Timestamp(), 0)) << put;
   }
 }
 

@@ -7,20 +7,20 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kTimeToAdapt = Millis(2500);
-constexpr Micros kImpairedFor = Seconds(8);
-constexpr Micros kCallTimeout = Millis(300);
-constexpr Micros kCallEvery = Millis(5);
+constexpr Duration kTimeToAdapt = Millis(2500);
+constexpr Duration kImpairedFor = Seconds(8);
+constexpr Duration kCallTimeout = Millis(300);
+constexpr Duration kCallEvery = Millis(5);
 constexpr uint64_t kCallKeys = 200;
 
 struct Impairment {
   std::string what;
   bool forwards = false;  // Calls through the impaired node must succeed, too.
-  Micros timeout = kCallTimeout;
+  Duration timeout = kCallTimeout;
 };
 
 // Each impairment lasts at least until `end`.
-Impairment ImpairAtRandom(CalmCluster& cluster, size_t sick, Micros end) {
+Impairment ImpairAtRandom(CalmCluster& cluster, size_t sick, Instant end) {
   World& world = cluster.world();
   Random& random = world.random();
   SimNode& node = cluster.node(sick);
@@ -36,18 +36,18 @@ Impairment ImpairAtRandom(CalmCluster& cluster, size_t sick, Micros end) {
       node.PauseUntil(end);
       return {"hangs"};
     case 3: {
-      const Micros delay = random.Skewed(Millis(5), Millis(500));
-      cluster.delays = [=](size_t from, size_t to) { return touches(from, to) ? delay : Micros{}; };
-      return {"has a delay of " + std::to_string(delay.value / 1000) + " ms"};
+      const Duration delay = random.Skewed(Millis(5), Millis(500));
+      cluster.delays = [=](size_t from, size_t to) { return touches(from, to) ? delay : Duration(); };
+      return {"has a delay of " + std::to_string(delay.count() / 1000) + " ms"};
     }
     case 4:
       // TCP repeats a lost packet after 200 ms. Between losses, the node looks healthy and coordinates.
       cluster.delays = [=, &random](size_t from, size_t to) {
-        return touches(from, to) && random.Chance(0.2) ? Millis(200) : Micros{};
+        return touches(from, to) && random.Chance(0.2) ? Millis(200) : Duration();
       };
       return {.what = "loses a fifth of its packets", .timeout = Seconds(2)};
     case 5:
-      for (Micros at = world.now(); at < end; at = at + Millis(100))
+      for (Instant at = world.now(); at < end; at = at + Millis(100))
         world.At(at, [&node, at] { node.PauseUntil(at + Millis(98)); });
       return {.what = "runs for 2 ms in each 100 ms", .timeout = Seconds(1)};
     case 6:
@@ -72,7 +72,7 @@ void PlayCallsBesideImpairedNode(CalmCluster& cluster) {
   World& world = cluster.world();
   Random& random = world.random();
   const size_t sick = cluster.AnyNode();
-  const Micros begin = world.now();
+  const Instant begin = world.now();
   const Impairment impairment = ImpairAtRandom(cluster, sick, begin + kImpairedFor + Seconds(3));
 
   const auto unanswered = std::make_shared<int>(0);
@@ -80,7 +80,7 @@ void PlayCallsBesideImpairedNode(CalmCluster& cluster) {
     const size_t node = cluster.AnyNode();
     const std::string keyspace = kImpairedKeyspaces[random.Below(kImpairedKeyspaces.size())];
     const std::string key = std::to_string(random.Below(kCallKeys));
-    const Micros sent = world.now() - begin;
+    const Duration sent = world.now() - begin;
     const bool is_due = sent >= kTimeToAdapt && (node != sick || impairment.forwards);
     *unanswered += is_due ? 1 : 0;
     const auto judge = [=, &world, &cluster](const CallResult& result) {
@@ -89,7 +89,7 @@ void PlayCallsBesideImpairedNode(CalmCluster& cluster) {
       world.Add(Count::kCallsDue);
       if (result.status.ok()) return;
       world.Violated(absl::StrCat(cluster.node(sick).name(), " ", impairment.what, ". After ",
-                                  sent.value / 1000, " ms, a call for ", keyspace, "/", key, " through ",
+                                  sent.count() / 1000, " ms, a call for ", keyspace, "/", key, " through ",
                                   cluster.node(node).name(), " fails: ", result.status.ToString()));
     };
     cluster.Send(node, AnyPlainCall(random, keyspace, key), judge, impairment.timeout);

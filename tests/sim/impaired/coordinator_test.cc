@@ -55,7 +55,7 @@ TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
   ImpairedScene scene(ConflictRule::kLinearizable);
   const size_t slow = scene.first;
   scene.cluster.delays = [=](size_t from, size_t to) {
-    return from == slow || to == slow ? Millis(100) : Micros{};
+    return from == slow || to == slow ? Millis(100) : Duration();
   };
   scene.cluster.Run(Seconds(2));
   const auto decided_by_first = [&] {
@@ -95,7 +95,7 @@ TEST(ImpairedCoordinator, ASlowReplicaIsPreferredToOneThatCannotStoreALayout) {
   // The two nodes that are no replicas keep the first replica's round trips short.
   const auto is_slow = [=](size_t node) { return replicas.SlotOf(NodeId{node + 1}) > 0; };
   scene.cluster.delays = [=](size_t from, size_t to) {
-    return from != to && (is_slow(from) || is_slow(to)) ? Millis(50) : Micros{};
+    return from != to && (is_slow(from) || is_slow(to)) ? Millis(50) : Duration();
   };
   scene.cluster.node(scene.first).FillDisk(StoreHealth::Takes::kNothing);
   const size_t second = replicas[1].value - 1;
@@ -108,7 +108,7 @@ TEST(ImpairedCoordinator, ASlowReplicaIsPreferredToOneThatCannotStoreALayout) {
 
 TEST(ImpairedCoordinator, IfAllNodesAreDistantTheFirstReplicaStays) {
   ImpairedScene scene(ConflictRule::kLinearizable);
-  scene.cluster.delays = [](size_t from, size_t to) { return from == to ? Micros{} : Millis(100); };
+  scene.cluster.delays = [](size_t from, size_t to) { return from == to ? Duration() : Millis(100); };
   scene.cluster.Run(Seconds(5));
   EXPECT_EQ(scene.PutAt(scene.first, "milk"), absl::OkStatus());
   EXPECT_EQ(scene.forwards, 0);

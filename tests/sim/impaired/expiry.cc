@@ -10,16 +10,17 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kErasedWithin = Seconds(25);
-constexpr Micros kClockError = Millis(200);
+constexpr Duration kErasedWithin = Seconds(25);
+constexpr Duration kClockError = Millis(200);
 
 // One writer, which remembers the last value of each key. It writes each key at most twice.
 class Sessions {
  public:
   explicit Sessions(CalmCluster& cluster) : cluster_(cluster) {}
 
-  void WriteFor(Micros time) {
-    for (const Micros end = world_.now() + time; world_.ok() && world_.now() < end; cluster_.Run(Millis(150)))
+  void WriteFor(Duration time) {
+    for (const Instant end = world_.now() + time; world_.ok() && world_.now() < end;
+         cluster_.Run(Millis(150)))
       Write();
   }
 
@@ -39,7 +40,7 @@ class Sessions {
 
   void CheckReads() {
     for (const Session& session : sessions_) {
-      const Micros asked = world_.now();
+      const Instant asked = world_.now();
       const std::string found = LatestOf(GetFromAll(cluster_, session.keyspace, session.key));
       const bool may_be_live = !session.expires || asked < *session.expires + kClockError;
       const bool may_be_gone = session.expires && world_.now() + kClockError > *session.expires;
@@ -54,7 +55,7 @@ class Sessions {
     std::string key;
     std::string context = {};
     std::string value = {};
-    std::optional<Micros> expires = {};
+    std::optional<Instant> expires = {};
   };
 
   // A second put replaces a value that the full replica may have, and keeps.
@@ -97,7 +98,7 @@ void CheckFullNodeIsNamed(CalmCluster& cluster, size_t full) {
 
 void CheckCutCatchesUp(CalmCluster& cluster) {
   World& world = cluster.world();
-  const uint64_t present = CounterOfMillis(static_cast<uint64_t>(world.wall_ms()));
+  const Timestamp present = Timestamp::FromMillis(static_cast<uint64_t>(world.wall_ms()));
   if (!cluster.RunUntil([&] { return cluster.core(0).replica().cuts().gc_watermark > present; }, Seconds(90)))
     world.Violated("the stable cut does not catch up after the disk has room again");
   for (size_t node = 0; node < cluster.size(); ++node) {

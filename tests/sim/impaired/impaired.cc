@@ -18,7 +18,8 @@ Report PlayImpaired(const Options& options) {
   constexpr std::array kSituations = {PlayExpiryBesideFullDisk, PlayCallsBesideImpairedNode, PlayTwoFaults,
                                       PlayCallsBesideImpairedNode};
   kSituations[options.seed % kSituations.size()](cluster);
-  return {world.violations(), world.counts(), world.now(), {}, world.digest(), world.verdicts()};
+  return {world.violations(), world.counts(),  world.now().time_since_epoch(), {},
+          world.digest(),     world.verdicts()};
 }
 
 }  // namespace gyre::sim

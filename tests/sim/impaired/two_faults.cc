@@ -13,7 +13,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kTimeToRecover = Seconds(40);
+constexpr Duration kTimeToRecover = Seconds(40);
 constexpr int kLargeValues = 36;  // of a megabyte, which is more than the ReplaceGate lets through
 
 class TwoFaults {
@@ -76,7 +76,7 @@ class TwoFaults {
     for (int i = 0; i < 60 && world_.ok(); ++i) {
       const std::string keyspace = kImpairedKeyspaces[world_.random().Below(kImpairedKeyspaces.size())];
       const std::string key = std::to_string(world_.random().Below(50));
-      const std::string value = std::to_string(world_.now().value);
+      const std::string value = std::to_string(world_.now().time_since_epoch().count());
       values_.erase({keyspace, key});
       if (Ask(PutCall{.keyspace = keyspace, .key = key, .value = value}).status.ok())
         values_[{keyspace, key}] = value;

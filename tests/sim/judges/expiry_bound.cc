@@ -9,7 +9,7 @@ namespace gyre::sim {
 namespace {
 
 // For rounding, and for a steady clock that went on while the wall clocks drifted.
-int64_t SlackMs(Micros now) { return 15 + now.value / 5'000'000; }
+int64_t SlackMs(Instant now) { return 15 + now.time_since_epoch().count() / 5'000'000; }
 
 }  // namespace
 

@@ -14,12 +14,12 @@ std::shared_ptr<const View> ViewOfThreeSites(std::vector<RegionCopies> copies, b
 }
 
 GroupCall CallIn(const char* region, int second, ReplicaCount::How how = ReplicaCount::How::kQuorum) {
-  return {2, region, {how}, Seconds(second)};
+  return {2, region, {how}, Instant(Seconds(second))};
 }
 
 TEST(GroupsJudge, ALocalReadMeetsOnlyTheWritesOfItsGroup) {
   Groups groups;
-  groups.Note(NodeId{1}, {ViewOfThreeSites({{"east", 3}, {"west", 3}}, true)}, Seconds(9));
+  groups.Note(NodeId{1}, {ViewOfThreeSites({{"east", 3}, {"west", 3}}, true)}, Instant(Seconds(9)));
   EXPECT_TRUE(groups.Meet(CallIn("west", 1), CallIn("west", 2)));
   EXPECT_TRUE(groups.Meet(CallIn("east", 1), CallIn("north", 2)));
   EXPECT_FALSE(groups.Meet(CallIn("west", 1), CallIn("north", 2)));
@@ -31,9 +31,9 @@ TEST(GroupsJudge, AGlobalReadMeetsAllWritesOnceTheLocalGroupsHaveRetired) {
   const auto local = ViewOfThreeSites({{"east", 3}, {"west", 3}}, true);
   const auto global = ViewOfThreeSites({{"east", 3}, {"west", 3}}, false);
   Groups groups;
-  groups.Note(NodeId{1}, {global, local}, Seconds(2));
-  groups.Note(NodeId{1}, {global}, Seconds(5));
-  groups.Note(NodeId{1}, {global}, Seconds(9));
+  groups.Note(NodeId{1}, {global, local}, Instant(Seconds(2)));
+  groups.Note(NodeId{1}, {global}, Instant(Seconds(5)));
+  groups.Note(NodeId{1}, {global}, Instant(Seconds(9)));
   EXPECT_TRUE(groups.Meet(CallIn("west", 1), CallIn("west", 4)));
   EXPECT_FALSE(groups.Meet(CallIn("west", 1), CallIn("east", 4)));
   EXPECT_TRUE(groups.Meet(CallIn("west", 1), CallIn("east", 6)));

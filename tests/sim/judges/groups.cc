@@ -35,7 +35,7 @@ Groups::Setting& Groups::SettingOf(const KeyspaceSpec& keyspace) {
   return known != settings_.end() ? *known : settings_.emplace_back(Setting{keyspace, {}});
 }
 
-void Groups::Note(NodeId node, const Layouts& layouts, Micros now) {
+void Groups::Note(NodeId node, const Layouts& layouts, Instant now) {
   OfNode& of = nodes_[node];
   for (Setting* const setting : of.settings) setting->last_used = now;
   if (of.view == layouts.view && of.other == layouts.other) return;

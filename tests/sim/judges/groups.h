@@ -29,13 +29,13 @@ struct GroupCall {
   uint32_t keyspace = 0;
   std::string region;  // The client has asked a node of this region.
   ReplicaCount count;
-  Micros start;
+  Instant start;
 };
 
 class Groups {
  public:
   // After each turn: the node works by these layouts.
-  void Note(NodeId node, const Layouts& layouts, Micros now);
+  void Note(NodeId node, const Layouts& layouts, Instant now);
 
   // The smallest quorum of this call, by all settings that a node has used since it began.
   int Answers(const GroupCall& call) const;
@@ -45,7 +45,7 @@ class Groups {
  private:
   struct Setting {
     KeyspaceSpec keyspace;
-    Micros last_used;
+    Instant last_used;
   };
   struct OfNode {
     std::shared_ptr<const View> view;

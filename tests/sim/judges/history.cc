@@ -22,7 +22,7 @@ std::string List(const std::vector<std::string>& values) {
 bool Event::MustSupersede(const Event& other) const { return Has(surely, other.number) || own == other.id; }
 
 Event& History::Begin(Key key, bool is_delete, std::string value, WriteId write_id, const Claims* context,
-                      Micros now) {
+                      Instant now) {
   std::vector<EventId>& of_key = by_key_[key];
   Event event = {.id = static_cast<EventId>(events_.size()),
                  .key = std::move(key),
@@ -77,7 +77,7 @@ void History::DoubtOwnClaims(Event& event) const {
   }
 }
 
-void History::AttemptEnded(EventId id, Outcome outcome, int w, Micros now) {
+void History::AttemptEnded(EventId id, Outcome outcome, int w, Instant now) {
   Event& event = events_[id];
   --event.pending;
   event.end = now;

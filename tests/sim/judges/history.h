@@ -35,7 +35,7 @@ inline void Set(Bits& bits, size_t number) {
 struct Claims {
   struct Claim {
     EventId event = 0;
-    Micros at;         // the read that showed it began then
+    Instant at;        // the read that showed it began then
     int r = 0;         // how many replicas that read asked
     bool own = false;  // not read but written, by the client itself
     bool sure = true;  // false: an own write that no quorum need know
@@ -68,12 +68,12 @@ struct Event {
   Bits follows;    // the acknowledged events that its quorum must have ordered it after
   std::optional<EventId>
       own;  // the last write of the same client, which its context names: it must supersede that
-  Micros start;
-  Micros end;  // of the last attempt that ended
+  Instant start;
+  Instant end;  // of the last attempt that ended
   int attempts = 0;
   int pending = 0;       // attempts without an end
   bool unknown = false;  // an attempt ended so
-  std::optional<Micros> acked;
+  std::optional<Instant> acked;
   int w = 0;              // the least that an acknowledgement was for
   int lost = 0;           // disks that were lost since it began: so many replicas fewer may have it
   bool survives = false;  // it was acknowledged, and after every loss since some replica still had it
@@ -90,10 +90,10 @@ enum class Outcome : uint8_t { kOk, kRefused, kUnknown };
 class History {
  public:
   Event& Begin(Key key, bool is_delete, std::string value, WriteId write_id, const Claims* context,
-               Micros now);
+               Instant now);
   void Expires(EventId id) { events_[id].expires = true; }
   void Attempt(EventId id);
-  void AttemptEnded(EventId id, Outcome outcome, int w, Micros now);
+  void AttemptEnded(EventId id, Outcome outcome, int w, Instant now);
 
   void SetSurvives(EventId id, bool survives) { events_[id].survives = survives; }
   void DiskLost();
@@ -104,8 +104,8 @@ class History {
   struct Read {
     Key key;
     std::vector<std::string> values;
-    Micros start;
-    Micros end;
+    Instant start;
+    Instant end;
     int r = 0;
     int n = 0;                 // replicas of the key
     bool all_expired = false;  // whatever was to expire must have done so
@@ -118,7 +118,7 @@ class History {
     std::vector<std::string> may_return = {};
     // A member that leaves may be away with a write that it has confirmed. For each such member, this is when
     // it last had a record of the key in hand. It cannot have confirmed a write that began later.
-    std::vector<Micros> leavers = {};
+    std::vector<Instant> leavers = {};
     // With regions, in place of `r` and `n`: the copies of a write in the group that this read has asked, or
     // 0 if the two quorums need not meet.
     std::function<int(const Event&)> copies_in_group = {};
@@ -133,7 +133,7 @@ class History {
   // For a get of a majority that has passed Check, with the vector of its context. Writes up to `cut` may
   // have been garbage-collected. On `rotten` disks the row is unreadable: those copies are lost already,
   // although their nodes may have answered from a cache.
-  std::string CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut, int rotten);
+  std::string CheckNoOlder(const Read& read, const VersionVector& seen, Timestamp cut, int rotten);
   void NoteUnbounded(EventId id) { events_[id].bounded = false; }
 
   const Event& event(EventId id) const { return events_[id]; }
@@ -144,7 +144,7 @@ class History {
   // How many replicas have it at least, that this read may have asked.
   static int Kept(const Event& event, const Read& read) {
     if (read.converged && event.survives) return 1;
-    const auto may_hold = [&](Micros handled_at) { return handled_at >= event.start; };
+    const auto may_hold = [&](Instant handled_at) { return handled_at >= event.start; };
     const int elsewhere = read.copies_in_group ? std::max(event.w - read.copies_in_group(event), 0) : 0;
     return event.kept() - elsewhere - static_cast<int>(std::ranges::count_if(read.leavers, may_hold));
   }

@@ -39,7 +39,7 @@ std::string History::CheckOrder(const Read& read, const std::vector<const Event*
   return {};
 }
 
-std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, uint64_t cut, int rotten) {
+std::string History::CheckNoOlder(const Read& read, const VersionVector& seen, Timestamp cut, int rotten) {
   constexpr size_t kGetsKept = 8;
   std::deque<Get>& gets = last_gets_[read.key];
   for (const Get& earlier : gets) {

@@ -14,10 +14,10 @@ const Key kKey = {"default", "k"};
 // Clients of one key with three replicas, at quorums. Each call takes the time between two ticks.
 struct HistoryTest : testing::Test {
   History history;
-  Micros now{1};
+  Instant now{Duration(1)};
   uint64_t write_ids = 0;
 
-  Micros Tick() { return now = now + Millis(1); }
+  Instant Tick() { return now = now + Millis(1); }
 
   EventId Begin(const std::string& value, const Claims* context, bool is_delete = false) {
     const EventId id = history.Begin(kKey, is_delete, value, {1, ++write_ids}, context, Tick()).id;
@@ -42,7 +42,7 @@ struct HistoryTest : testing::Test {
     return claims;
   }
   std::string Read(std::vector<std::string> values, int r = 2) {
-    const Micros start = Tick();
+    const Instant start = Tick();
     return history.Check(
         {.key = kKey, .values = std::move(values), .start = start, .end = Tick(), .r = r, .n = 3});
   }
@@ -58,11 +58,11 @@ TEST_F(HistoryTest, WhatWasAcknowledgedMustBeRead) {
 }
 
 TEST_F(HistoryTest, AMemberThatLeavesExcusesOnlyWhatItAloneMayHold) {
-  const auto read_nothing = [&](Micros handled_at) {
+  const auto read_nothing = [&](Instant handled_at) {
     return history.Check(
         {.key = kKey, .start = Tick(), .end = Tick(), .r = 3, .n = 3, .leavers = {handled_at}});
   };
-  const Micros before = Tick();
+  const Instant before = Tick();
   End(Begin("a", &kNothingSeen), Outcome::kOk, /*w=*/1);
   EXPECT_THAT(read_nothing(before), HasSubstr("but lacks a"));
   EXPECT_EQ(read_nothing(now), "");
@@ -167,7 +167,7 @@ TEST_F(HistoryTest, ALostDiskCountsForOneReplicaLess) {
 
 TEST_F(HistoryTest, AWriteThatEndsAfterTheReadBeganNeedNotBeSeen) {
   const EventId a = Begin("a", &kNothingSeen);
-  const Micros start = Tick();
+  const Instant start = Tick();
   End(a, Outcome::kOk);
   EXPECT_EQ(history.Check({.key = kKey, .values = {}, .start = start, .end = Tick(), .r = 2, .n = 3}), "");
 }
@@ -177,7 +177,7 @@ TEST_F(HistoryTest, WhatHasExpiredIsNotRead) {
   history.Expires(a);
   EXPECT_EQ(Read({}), "") << "it may have";
   EXPECT_EQ(Read({"a"}), "") << "or not";
-  const Micros start = Tick();
+  const Instant start = Tick();
   EXPECT_THAT(
       history.Check(
           {.key = kKey, .values = {"a"}, .start = start, .end = Tick(), .r = 2, .n = 3, .all_expired = true}),
@@ -188,7 +188,7 @@ TEST_F(HistoryTest, WhereTheLastWriteWinsThereIsOne) {
   Put("a", &kNothingSeen);
   Put("b", &kNothingSeen);
   const auto read = [&](std::vector<std::string> values) {
-    const Micros start = Tick();
+    const Instant start = Tick();
     return history.Check({.key = kKey,
                           .values = std::move(values),
                           .start = start,

@@ -48,7 +48,7 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
     return Fail(node, "made bytes that are not canonical, of " + DescribeRowKey(row_key));
   const ActorClock& clock = node.lane().node().replica().clock();
   for (const Actor actor : {clock.actor(), clock.second_actor()}) {
-    if (reused_.contains(actor) && record->seen.CounterOf(actor) != 0) spoiled_.insert(row_key);
+    if (reused_.contains(actor) && !record->seen.CounterOf(actor).is_zero()) spoiled_.insert(row_key);
   }
   for (const Version& version : record->versions) {
     if (version.dot.actor == kRegisterActor) return RegisterSeen(node, row_key, bytes);
@@ -84,35 +84,35 @@ void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, c
   for (const RememberedWrite& write : state.remembered) {
     if (write.outcome.kind != WriteOutcome::Kind::kDone) continue;
     const std::pair made(row_key.substr(kRowKeyPrefixBytes), write.outcome.version);
-    if (made.second >= FirstVersionOf(known->first.second)) proposed_[made] = write;
+    if (made.second >= FirstVersionOf(Timestamp(known->first.second))) proposed_[made] = write;
     // A round can build on an offer that a peer has accepted, but that has not reached its disk.
     if (offered_.contains({made, write.id.high, write.id.low})) proposed_.try_emplace(made, write);
   }
 }
 
-void Invariants::OfferSeen(const peer::Propose& offer) {
+void Invariants::OfferSeen(const std::string& row_key, const peer::Offer& offer) {
   const Register state = DecodeRegister(offer.record)->value();
   for (const RememberedWrite& write : state.remembered) {
     if (write.outcome.version < FirstVersionOf(offer.ballot)) continue;
     offered_.insert(
-        {{offer.row_key.substr(kRowKeyPrefixBytes), write.outcome.version}, write.id.high, write.id.low});
+        {{row_key.substr(kRowKeyPrefixBytes), write.outcome.version}, write.id.high, write.id.low});
   }
 }
 
 void Invariants::SetBack(const SimNode& node) {
   for (auto& [actor, highest] : highest_) {
     if (actor.node != node.id().value) continue;
-    if (highest != 0) reused_.insert(actor);
-    highest = 0;
+    if (!highest.is_zero()) reused_.insert(actor);
+    highest = Timestamp();
   }
 }
 
 void Invariants::TurnEnded(const SimNode& node) {
   const ActorClock& clock = node.lane().node().replica().clock();
-  uint64_t& highest = highest_[clock.actor()];
+  Timestamp& highest = highest_[clock.actor()];
   if (clock.last_counter() < highest) {
-    Fail(node, "its clock went back from " + std::to_string(highest) + " to " +
-                   std::to_string(clock.last_counter()));
+    Fail(node, "its clock went back from " + std::to_string(highest.bits()) + " to " +
+                   std::to_string(clock.last_counter().bits()));
   }
   highest = clock.last_counter();
   if (clock.second_actor() != clock.actor()) highest_[clock.second_actor()] = clock.newest();
@@ -192,8 +192,8 @@ void Invariants::Acknowledged(const Event& event, const WriteResult& result, uin
 
 void Invariants::Converged(const std::string& row_key, const std::vector<SimNode*>& replicas) {
   // What one has collected already the others are about to.
-  uint64_t cut = 0;
-  uint64_t expired = 0;
+  Timestamp cut;
+  Timestamp expired;
   for (SimNode* replica : replicas) {
     cut = std::max(cut, replica->lane().node().replica().cuts().gc_watermark);
     expired = std::max(expired, replica->lane().node().replica().cuts().expired);

@@ -18,7 +18,7 @@ class Invariants {
   explicit Invariants(World& world) : world_(world) {}
 
   void RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& record);
-  void OfferSeen(const peer::Propose& offer);
+  void OfferSeen(const std::string& row_key, const peer::Offer& offer);
   void RowDurable(const SimNode& node, const RowCommit& change);
   void TurnEnded(const SimNode& node);
 
@@ -41,9 +41,9 @@ class Invariants {
   // The dots that a put was written under.
   const std::vector<Dot>& DotsOf(const std::string& value) { return dots_of_[value]; }
 
-  uint64_t highest_cut() const { return highest_cut_; }
+  Timestamp highest_cut() const { return highest_cut_; }
   // When a node last took a turn in which it was refilling.
-  Micros last_refill_at() const { return last_refill_at_; }
+  Instant last_refill_at() const { return last_refill_at_; }
 
   // Every write that a register was proposed with, by key and version.
   const auto& proposed() const { return proposed_; }
@@ -68,15 +68,15 @@ class Invariants {
   std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
   // The writes of offers, by key, version and id. Refused offers may share a version.
   std::set<std::tuple<std::pair<std::string, uint64_t>, uint64_t, uint64_t>> offered_;
-  std::map<std::pair<std::string, uint64_t>, RecordBytes> ballots_;
+  std::map<std::pair<std::string, Timestamp>, RecordBytes> ballots_;
   std::map<Dot, Written> written_;                              // whatever was ever given this dot
   absl::flat_hash_map<std::string, std::vector<Dot>> dots_of_;  // by value
-  std::map<Actor, uint64_t> highest_;                           // counter minted, at the ends of turns
+  std::map<Actor, Timestamp> highest_;                          // counter minted, at the ends of turns
   std::vector<std::pair<std::string, RecordBytes>> seen_;       // in this turn
   std::set<Actor> reused_;                                      // by nodes that were set back
   std::set<std::string> spoiled_;                               // row keys
-  uint64_t highest_cut_ = 0;                                    // that any node has held
-  Micros last_refill_at_;
+  Timestamp highest_cut_;                                       // that any node has held
+  Instant last_refill_at_;
   bool registers_forgot_ = false;
 };
 

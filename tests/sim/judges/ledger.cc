@@ -32,8 +32,8 @@ bool HasValue(const Record& record, const std::string& text) {
 // Whether a record with this vector, and without that version, removes it in a merge.
 bool Removes(const VersionVector& seen, const Dot& dot) { return seen.Covers(dot) || dot < FloorOf(seen); }
 
-uint64_t OldestValueOf(const Record& record) {
-  uint64_t oldest = UINT64_MAX;
+Timestamp OldestValueOf(const Record& record) {
+  Timestamp oldest = kTimestampInfinite;
   for (const Version& version : record.versions) oldest = std::min(oldest, version.dot.counter);
   return oldest;
 }
@@ -73,7 +73,7 @@ std::vector<std::string> Ledger::RowKeys() const {
   return row_keys;
 }
 
-std::optional<Micros> Ledger::LastHandled(NodeId node, const std::string& row_key) const {
+std::optional<Instant> Ledger::LastHandled(NodeId node, const std::string& row_key) const {
   const auto entry = entries_.find(row_key);
   if (entry == entries_.end() || !entry->second.handled_at.contains(node)) return std::nullopt;
   return entry->second.handled_at.at(node);
@@ -326,7 +326,7 @@ void Ledger::Dismissed(SimNode& node) {
   for (auto& [row_key, entry] : entries_) {
     for (auto& [text, value] : entry.values) {
       if (value.replaced || !value.holders.contains(node.id())) continue;
-      const uint64_t oldest = OldestValueOf(AsShown(node.Durable(row_key), entry.rule));
+      const Timestamp oldest = OldestValueOf(AsShown(node.Durable(row_key), entry.rule));
       Erased(node, entry, text, value, {RowCause::kHandedOver, oldest});
     }
   }

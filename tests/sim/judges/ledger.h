@@ -38,7 +38,7 @@ class Ledger {
   void TurnEnded(const SimNode& node);
 
   // When the node last stored or sent a record of that row.
-  std::optional<Micros> LastHandled(NodeId node, const std::string& row_key) const;
+  std::optional<Instant> LastHandled(NodeId node, const std::string& row_key) const;
   std::vector<std::string> RowKeys() const;
   // Whether the value was deleted, and no living disk has a trace of that delete any more.
   bool HasLostEveryDelete(const std::string& row_key, const std::string& text) const;
@@ -53,7 +53,7 @@ class Ledger {
 
  private:
   struct LostCopy {
-    Micros at;
+    Instant at;
     bool silently = false;
   };
   // What faults have done to a value since all its replicas last held it.
@@ -77,7 +77,7 @@ class Ledger {
     std::vector<Dot> deleted_dots;  // The attempts that the delete has covered.
     std::optional<Harm> harm;
     std::set<NodeId> forgetful_writers;  // They wrote it, and have lost it silently.
-    Micros hidden_until;                 // A get that began before the repair may be answered until then.
+    Instant hidden_until;                // A get that began before the repair may be answered until then.
     std::optional<Excuse> may_vanish;
     std::optional<Excuse> may_return;
     bool seen_by_remove = false;
@@ -94,14 +94,13 @@ class Ledger {
     VersionVector writes;      // all that were minted for it
     bool may_replace = false;  // a client has asked for more than a sibling
     std::optional<Excuse> excused;
-    std::map<NodeId, Micros> handled_at;
+    std::map<NodeId, Instant> handled_at;
     std::map<NodeId, RecordBytes> last_written = {};  // by each coordinator
   };
 
   struct Erasure {
     RowCause cause = RowCause::kHandedOver;
-    uint64_t oldest =
-        0;  // The lowest counter of the record's values. An old sibling has it refused as a whole.
+    Timestamp oldest;  // The lowest counter of the record's values. An old sibling has it refused as a whole.
   };
 
   Entry* EntryOf(const Call& call);
@@ -140,7 +139,7 @@ class Ledger {
   World& world_;
   Cluster& cluster_;
   std::map<std::string, Entry, std::less<>> entries_;  // by row key
-  uint64_t highest_cut_ = 0;                           // No node has ever held a higher stable cut.
+  Timestamp highest_cut_;                              // No node has ever held a higher stable cut.
   std::map<NodeId, uint64_t> synced_fence_;  // The last rebalance for which each node has had all its rows.
   Reads reads_ = Reads::kNothing;
 };

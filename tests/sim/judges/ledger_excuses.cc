@@ -10,10 +10,10 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kLongestGet = Seconds(2);
+constexpr Duration kLongestGet = Seconds(2);
 
 // A node learns within this time that its link to a peer has broken. Only storms pause nodes.
-Micros TimeToNotice(const World& world) { return Seconds(world.recoveries() ? 1 : 4); }
+Duration TimeToNotice(const World& world) { return Seconds(world.recoveries() ? 1 : 4); }
 
 bool GainsAsOrphan(const SimNode& node, const std::string& row_key) {
   return std::ranges::any_of(node.lane().node().rebalance().tasks(), [&](const MoveTask& task) {
@@ -198,8 +198,8 @@ std::string Ledger::Whereabouts(const Entry& entry, const Value& value) {
   if (!value.harm) return text;
   text += "; lost by:";
   for (const auto& [node, lost] : value.harm->lost)
-    text += name(node) + (lost.silently ? " silently at " : " at ") + std::to_string(lost.at.value / 1000) +
-            " ms";
+    text += name(node) + (lost.silently ? " silently at " : " at ") +
+            std::to_string(lost.at.time_since_epoch().count() / 1000) + " ms";
   return text;
 }
 

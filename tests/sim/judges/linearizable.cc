@@ -42,7 +42,7 @@ class Search {
   // The first call from `from` on that may be next in the order, unless all that can follow was tried
   // already.
   bool PlaceNext(size_t from) {
-    std::optional<Micros>
+    std::optional<Instant>
         first_end;  // of what is not placed: nothing that begins after it can come before it
     for (size_t i = 0; i < calls_.size(); ++i) {
       if (placed_[i]) continue;

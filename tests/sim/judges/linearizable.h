@@ -25,9 +25,9 @@ struct RegisterCall {
   Kind kind = Kind::kRead;
   std::optional<std::string> expected;  // of kReplace; nullopt: no value
   std::optional<std::string> value;     // written, or read; nullopt: deleted, or nothing there
-  Micros start;
-  std::optional<Micros> end;  // nullopt: nobody knows whether it happened, or ever will
-  bool applied = true;        // of a kReplace that ended: whether it found what it expected
+  Instant start;
+  std::optional<Instant> end;  // nullopt: nobody knows whether it happened, or ever will
+  bool applied = true;         // of a kReplace that ended: whether it found what it expected
   int64_t delta = 0;  // of kAdd, whose `value` is the sum; the register holds numbers then, and none is 0
 };
 

@@ -16,20 +16,26 @@ using History = std::vector<RegisterCall>;
 using Kind = RegisterCall::Kind;
 
 RegisterCall Read(int64_t start, int64_t end, std::optional<std::string> value) {
-  return {
-      .kind = Kind::kRead, .expected = {}, .value = std::move(value), .start = {start}, .end = Micros{end}};
+  return {.kind = Kind::kRead,
+          .expected = {},
+          .value = std::move(value),
+          .start = Instant(Duration(start)),
+          .end = Instant(Duration(end))};
 }
 RegisterCall Write(int64_t start, int64_t end, std::optional<std::string> value) {
-  return {
-      .kind = Kind::kWrite, .expected = {}, .value = std::move(value), .start = {start}, .end = Micros{end}};
+  return {.kind = Kind::kWrite,
+          .expected = {},
+          .value = std::move(value),
+          .start = Instant(Duration(start)),
+          .end = Instant(Duration(end))};
 }
 RegisterCall Replace(int64_t start, int64_t end, std::optional<std::string> expected, std::string value,
                      bool applied = true) {
   return {.kind = Kind::kReplace,
           .expected = std::move(expected),
           .value = std::move(value),
-          .start = {start},
-          .end = Micros{end},
+          .start = Instant(Duration(start)),
+          .end = Instant(Duration(end)),
           .applied = applied};
 }
 RegisterCall Unknown(RegisterCall call) {
@@ -140,7 +146,7 @@ TEST(Linearizable, OneReadThatWasChanged) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     History history = Played(seed, 200, 6);
     for (RegisterCall& call : history) {
-      if (call.kind != Kind::kRead || call.start < Micros{1000}) continue;
+      if (call.kind != Kind::kRead || call.start < Instant(Duration(1000))) continue;
       call.value = "never written";
       break;
     }
@@ -152,7 +158,7 @@ TEST(Linearizable, OneReadThatWasChanged) {
 // time.
 bool HoldsInOrder(const History& history, const std::vector<size_t>& order) {
   std::optional<std::string> value;
-  Micros last_start = {};
+  Instant last_start = {};
   for (const size_t index : order) {
     const RegisterCall& call = history[index];
     if (call.end && *call.end < last_start) return false;
@@ -184,8 +190,8 @@ RegisterCall AnyCall(Random& random) {
   RegisterCall call = {.kind = static_cast<Kind>(random.Below(3)),
                        .expected = values[random.Below(3)],
                        .value = values[random.Below(3)],
-                       .start = {start},
-                       .end = Micros{start + static_cast<int64_t>(random.Below(8))}};
+                       .start = Instant(Duration(start)),
+                       .end = Instant(Duration(start + static_cast<int64_t>(random.Below(8))))};
   if (call.value && random.Chance(0.2)) {
     call.kind = Kind::kAdd;
     call.delta = 1;

@@ -30,8 +30,7 @@ std::vector<RegionCopies> DrawMembersOfRegions(Random& random) {
 void Soften(Weather& weather) {
   for (double* chance : {&weather.loss, &weather.slow, &weather.commit_fails, &weather.crash_at_answer})
     *chance /= 10;
-  for (Micros* mean : {&weather.crash, &weather.partition, &weather.pause, &weather.disk_full})
-    mean->value *= 3;
+  for (Duration* mean : {&weather.crash, &weather.partition, &weather.pause, &weather.disk_full}) *mean *= 3;
   weather.slow_commit_max = Millis(50);
 }
 
@@ -118,10 +117,10 @@ std::function<void()> Cluster::CutOffRegion() {
   return [this, cut] { Mend(cut); };
 }
 
-void Cluster::BeginRegionFaults(Micros end) {
+void Cluster::BeginRegionFaults(Instant end) {
   Random& random = world_.random();
   Repeat(weather_.region_cut, end, [this, &random, end] {
-    const Micros until = world_.now() + random.Between(Millis(50), world_.Slowly(Seconds(5)));
+    const Instant until = world_.now() + random.Between(Millis(50), world_.Slowly(Seconds(5)));
     world_.At(std::min(until, end), CutOffRegion());
   });
   Repeat(weather_.slow_link, end, [this, &random] {

@@ -132,7 +132,7 @@ TEST(CutLinkSim, AnOverfullLinkFailsNoCallAndDrains) {
   Wire& wire = cluster.sites().wire("east", "west");
   wire.bytes_per_second = 625'000;
   std::map<std::string, int> failed;
-  const auto send = [&](const PutCall& put, Micros timeout) {
+  const auto send = [&](const PutCall& put, Duration timeout) {
     const auto count = [&failed, keyspace = put.keyspace](const CallResult& result) {
       if (!result.status.ok()) ++failed[keyspace];
     };
@@ -169,7 +169,7 @@ TEST(CutLinkSim, AntiEntropyFillsASlowLinkWithoutALongQueue) {
 
   const uint32_t carts = cluster.core(3).layouts().view->Keyspace("carts")->id;
   int arrived = 0;
-  Micros longest_queue;
+  Duration longest_queue = {};
   const auto west_has_all = [&] {
     longest_queue = std::max(longest_queue, wire.free_at - cluster.world().now());
     for (; arrived < kKeys; ++arrived) {
@@ -179,7 +179,7 @@ TEST(CutLinkSim, AntiEntropyFillsASlowLinkWithoutALongQueue) {
     return true;
   };
   EXPECT_TRUE(cluster.RunUntil(west_has_all, Seconds(120))) << "three copies take 96 s at the link's rate";
-  EXPECT_LT(longest_queue.value, Seconds(1).value);
+  EXPECT_LT(longest_queue.count(), Seconds(1).count());
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace gyre::sim {
 namespace {
 
 void AskLocally(World& world, Cluster& cluster, const SimNode& node, const Call& call) {
-  const Micros too_late = world.now() + cluster.sites().delay() + cluster.sites().delay();
+  const Instant too_late = world.now() + cluster.sites().delay() + cluster.sites().delay();
   const std::string what = node.name() + ": the local call " + Describe(call);
   AskUnjudged(cluster, node.id().value - 1, call, Seconds(1),
               [&world, what, too_late](const CallResult& result) {

@@ -33,8 +33,8 @@ class PartingSim : public testing::Test {
     cluster.Run(Seconds(5));
     cluster.on_control = [&](size_t, size_t to, const control::Message&) { return to != b; };
     cluster.node(a).Push(ControlMoves{.paused = false});
-    ASSERT_TRUE(
-        cluster.world().Await([&] { return !cluster.core(c).layouts().reads_other; }, Seconds(5), {100}));
+    ASSERT_TRUE(cluster.world().Await([&] { return !cluster.core(c).layouts().reads_other; }, Seconds(5),
+                                      Duration(100)));
     cluster.Run(Millis(100));
     cluster.Kill(a);
     cluster.Kill(b);

@@ -43,7 +43,7 @@ class RegionScene {
     return values.empty() ? "nothing" : values.back().value;
   }
   // Whether some get through that node finds nothing, within that time. Gets may fail.
-  bool EverMisses(size_t node, Micros time) {
+  bool EverMisses(size_t node, Duration time) {
     return cluster.RunUntil([&] { return Get(node) == "nothing"; }, time);
   }
   // The nodes whose disks have a row of the key, also a tombstone.
@@ -79,7 +79,9 @@ class RegionScene {
  private:
   bool CarriesRow(const Message& message) const {
     const auto carries = [&](const auto& body) {
-      if constexpr (requires { body.record; }) {
+      if constexpr (requires { body.record_bytes(); }) {
+        return body.record_bytes() > 0;
+      } else if constexpr (requires { body.record; }) {
         return body.record != nullptr;
       } else if constexpr (requires { body.rows.front().record; }) {
         return std::ranges::count(body.rows, row_key_, &Row::row_key) > 0;

@@ -99,7 +99,7 @@ TEST(RegroupingSim, AStepWaitsForAQuorumOfEachGroup) {
       return cluster.core(node).layouts().moving() && cluster.core(node).rebalance().synced();
     });
   };
-  ASSERT_TRUE(cluster.world().Await(have_synced, Seconds(20), {100}));
+  ASSERT_TRUE(cluster.world().Await(have_synced, Seconds(20), Duration(100)));
   cluster.Partition({4, 5});
   cluster.Run(Seconds(20));
 

@@ -82,7 +82,7 @@ TEST(LargeRing, IdleKeyspacesShareTheirMessages) {
       return true;
     };
     cluster.Run(Seconds(30));
-    EXPECT_NE(cluster.core(0).replica().cuts().gc_watermark, 0u);
+    EXPECT_NE(cluster.core(0).replica().cuts().gc_watermark, Timestamp());
     return messages;
   };
   EXPECT_LT(messages_with(40), messages_with(0) * 3 / 2);

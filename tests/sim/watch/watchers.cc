@@ -46,7 +46,7 @@ Watchers::Watchers(World& world, Cluster& cluster) : world_(world), cluster_(clu
   }
 }
 
-void Watchers::Write(Micros end, Micros pause_max) {
+void Watchers::Write(Instant end, Duration pause_max) {
   if (!world_.watchers() || world_.now() >= end) return;
   Random& random = world_.random();
   ++writes_;
@@ -55,7 +55,7 @@ void Watchers::Write(Micros end, Micros pause_max) {
   Call call = PutCall{.keyspace = kWatched, .key = key, .value = "w" + std::to_string(writes_)};
   if (number < writes_ && random.Chance(0.5)) call = DeleteCall{.keyspace = kWatched, .key = key};
   AskUnjudged(cluster_, cluster_.AnyLiving(), std::move(call), Seconds(1), [](const CallResult&) {});
-  world_.In(random.Between({0}, pause_max), [this, end, pause_max] { Write(end, pause_max); });
+  world_.In(random.Between(Duration(0), pause_max), [this, end, pause_max] { Write(end, pause_max); });
 }
 
 void Watchers::JudgeWhileOneStaysDown() {
@@ -68,9 +68,9 @@ void Watchers::JudgeWhileOneStaysDown() {
   SimNode& restarts = *members[first];
   SimNode& stays_down = *members[(first + 1 + random.Below(members.size() - 1)) % members.size()];
   Write(world_.now() + Seconds(3), Millis(150));
-  world_.In(random.Between({0}, Seconds(3)), [this, &stays_down] { cluster_.Halt(stays_down); });
+  world_.In(random.Between(Duration(0), Seconds(3)), [this, &stays_down] { cluster_.Halt(stays_down); });
   if (random.Chance(0.5)) {
-    world_.RunUntil(world_.now() + random.Between({0}, Seconds(3)));
+    world_.RunUntil(world_.now() + random.Between(Duration(0), Seconds(3)));
     cluster_.Halt(restarts);
     world_.RunUntil(world_.now() + random.Between(Millis(50), Seconds(1)));
     cluster_.Resume(restarts);
@@ -80,7 +80,7 @@ void Watchers::JudgeWhileOneStaysDown() {
 }
 
 void Watchers::Judge(int replicas_min) {
-  constexpr Micros kQuiet = Seconds(6);
+  constexpr Duration kQuiet = Seconds(6);
   for (const WatchingClient& client : clients_) {
     const KeyspaceSpec* const found = cluster_.view().Keyspace(client.keys.keyspace);
     if (!world_.ok() || found == nullptr || GroupOfCaller(*found, client.keys.region).copies < replicas_min)

@@ -18,7 +18,7 @@ class Watchers {
   Watchers(World& world, Cluster& cluster);
 
   // Writes keys of kWatched until `end`. Most are written only once, so no later write hides a missed one.
-  void Write(Micros end, Micros pause_max);
+  void Write(Instant end, Duration pause_max);
   // REQUIRES, these two: all faults are over, and the replicas are equal.
   void Judge() { Judge(/*replicas_min=*/1); }
   // Among further writes, one member restarts and another stops for good.

@@ -11,7 +11,7 @@ using NodeGetResult = GetResult;  // while that name has one meaning
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kReadTimeout = Seconds(2);
+constexpr Duration kReadTimeout = Seconds(2);
 
 // A node that is no member serves no keys. During the faults a client may reach one. Afterwards it must not,
 // or its watch would rightly go on warning.
@@ -45,8 +45,13 @@ sdk_v1::ScanPage ForSdk(const ScanResult& scan) {
 }
 
 ChangesReply ForSdk(const ChangesResult& from) {
-  ChangesReply reply = {from.keys,   from.position,       from.gap,       from.overrun,
-                        from.at_end, from.newest_counter, from.cut_of_all};
+  ChangesReply reply = {from.keys,
+                        from.position,
+                        from.gap,
+                        from.overrun,
+                        from.at_end,
+                        from.newest_counter.bits(),
+                        from.cut_of_all.bits()};
   if (const auto& all = from.sources)
     reply.sources = {all->version, all->placement, all->keyspace_id,     all->replicas,
                      all->nodes,   all->given_up,  all->first_cluster_id};
@@ -95,7 +100,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     }
     if (calls.page || !calls.gets.empty()) client_.last_read_at = world_.now();
     if (calls.again == TimePoint::max() || !alarms_.insert(calls.again).second) return;
-    world_.In({(calls.again - Now()) / std::chrono::microseconds(1)},
+    world_.In(Duration((calls.again - Now()) / std::chrono::microseconds(1)),
               [self = shared_from_this(), time = calls.again] {
                 self->alarms_.erase(time);
                 self->Advance();
@@ -103,14 +108,16 @@ class Driver : public std::enable_shared_from_this<Driver> {
   }
 
  private:
-  TimePoint Now() const { return TimePoint(std::chrono::microseconds(world_.now().value)); }
+  TimePoint Now() const {
+    return TimePoint(std::chrono::microseconds(world_.now().time_since_epoch().count()));
+  }
 
   // A program that is slow lets entries wait in the lists, where a restart can meet them.
   template <typename Result>
   std::function<void(CallResult)> AnswerTo(Watcher::CallId id) {
     return [self = shared_from_this(), id](CallResult result) {
       self->world_.In(
-          self->world_.random().Skewed({0}, self->slowness_), [self, id, result = std::move(result)] {
+          self->world_.random().Skewed(Duration(0), self->slowness_), [self, id, result = std::move(result)] {
             self->polls_.erase(id);
             using Answer = absl::StatusOr<decltype(ForSdk(Result()))>;
             self->watcher_.Answered(
@@ -168,7 +175,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
   Cluster& cluster_;
   WatchingClient& client_;
   Watcher watcher_;
-  const Micros slowness_ = world_.random().Chance(0.5) ? Seconds(2) : Micros{};
+  const Duration slowness_ = world_.random().Chance(0.5) ? Seconds(2) : Duration();
   const bool behind_balancer_ = world_.random().Chance(0.5);  // Each poll reaches any node, which relays it.
   std::map<Watcher::CallId, std::pair<size_t, Ticket>> polls_;  // Under way, with the nodes that were asked.
   std::set<TimePoint> alarms_;
@@ -181,7 +188,7 @@ void BeginWatch(World& world, Cluster& cluster, WatchingClient& client) {
   std::make_shared<Driver>(world, cluster, client)->Advance();
 }
 
-Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
+Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Duration timeout,
                    std::function<void(CallResult)> done) {
   return cluster.Ask({.node = node,
                       .call = std::move(call),

@@ -27,14 +27,14 @@ struct WatchingClient {
   bool listed = false;  // no reset is under way
   bool warned = false;  // It was told that changes may be late.
   absl::Status status = {};
-  Micros last_read_at = {};  // when it last sent a get, or asked for a page
+  Instant last_read_at = {};  // when it last sent a get, or asked for a page
 };
 
 // `client` must live for as long as the world runs.
 void BeginWatch(World& world, Cluster& cluster, WatchingClient& client);
 
 // A call that no judge of histories or of the ledger sees.
-Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
+Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Duration timeout,
                    std::function<void(CallResult)> done);
 // The same for one page, through any node of `region`.
 void AskForPage(Cluster& cluster, const std::string& region, const ScanCall& call,

@@ -4,7 +4,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kCalmDelay = {500};
+constexpr Duration kCalmDelay(500);
 
 }  // namespace
 
@@ -16,7 +16,7 @@ CalmCluster::CalmCluster(const Layout& first, uint64_t seed, bool tracing) : wor
   // Spread over a second, or all would send their regular messages at the same moment.
   for (size_t i = 0; i < size(); ++i) {
     Start(i);
-    Run({Seconds(1).value / static_cast<int64_t>(size())});
+    Run(Duration(Seconds(1).count() / static_cast<int64_t>(size())));
   }
 }
 
@@ -97,14 +97,15 @@ void CalmCluster::ReplaceDisk(size_t index) {
   Start(index);
 }
 
-void CalmCluster::Send(size_t index, Call call, std::function<void(const CallResult&)> done, Micros timeout) {
+void CalmCluster::Send(size_t index, Call call, std::function<void(const CallResult&)> done,
+                       Duration timeout) {
   calls_[++last_ticket_] = std::move(done);
   node(index).Push(ClientCall{{last_ticket_}, std::move(call), node(index).Steady() + timeout});
 }
 
 void CalmCluster::Replied(SimNode&, std::vector<Outbox::Reply> replies) {
   for (const Outbox::Reply& reply : replies) {
-    world_.Observe(static_cast<uint64_t>(world_.now().value));
+    world_.Observe(static_cast<uint64_t>(world_.now().time_since_epoch().count()));
     if (reply.result.status.ok()) world_.Add(Count::kOk);
     if (const auto call = calls_.extract(reply.ticket.value)) call.mapped()(reply.result);
   }
@@ -129,11 +130,11 @@ void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<
   if (Parted(from.id().value - 1, to.value - 1)) return;
   if (on_frame && !on_frame(from.id().value - 1, to.value - 1, batch)) return;
   if (loses) std::erase_if(batch, std::bind_front(loses, from.id().value - 1, to.value - 1));
-  const Micros delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch) +
-                       sites_.Carry(world_.now(), from.region(), node(to.value - 1).region(), batch);
-  Micros arrival = world_.now() + delay;
+  const Duration delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch) +
+                         sites_.Carry(world_.now(), from.region(), node(to.value - 1).region(), batch);
+  Instant arrival = world_.now() + delay;
   if (delays) {
-    Micros& last = last_arrival_[{from.id().value - 1, to.value - 1}];
+    Instant& last = last_arrival_[{from.id().value - 1, to.value - 1}];
     arrival = last = std::max(last, arrival + delays(from.id().value - 1, to.value - 1));
   }
   world_.At(arrival, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {

@@ -20,8 +20,8 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   size_t AddNode(const std::string& region = {});
 
   World& world() { return world_; }
-  void Run(Micros time) { world_.RunUntil(world_.now() + time); }
-  [[nodiscard]] bool RunUntil(const std::function<bool()>& met, Micros patience) {
+  void Run(Duration time) { world_.RunUntil(world_.now() + time); }
+  [[nodiscard]] bool RunUntil(const std::function<bool()>& met, Duration patience) {
     return world_.Await(met, patience, Millis(100));
   }
 
@@ -41,7 +41,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
 
   // `done` runs when the node answers.
   void Send(size_t index, Call call, std::function<void(const CallResult&)> done,
-            Micros timeout = Seconds(2));
+            Duration timeout = Seconds(2));
   // Runs the cluster until the node has answered.
   CallResult Ask(size_t index, Call call);
   absl::Status Change(size_t index, LayoutChange::What what);
@@ -56,7 +56,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   std::function<bool(size_t from, size_t to, const std::vector<Message>& batch)> on_frame;
   std::function<bool(size_t from, size_t to, const control::Message& message)> on_control;
   // What it returns is added to the time that a batch takes. Later batches of the same link wait for it.
-  std::function<Micros(size_t from, size_t to)> delays;
+  std::function<Duration(size_t from, size_t to)> delays;
   // True loses one message of a batch.
   std::function<bool(size_t from, size_t to, const Message& message)> loses;
 
@@ -88,7 +88,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   std::map<std::string, size_t> by_address_;
   std::set<size_t> linked_;
   std::map<size_t, Wire> inbound_;
-  std::map<std::pair<size_t, size_t>, Micros> last_arrival_;  // Used only with `delays`.
+  std::map<std::pair<size_t, size_t>, Instant> last_arrival_;  // Used only with `delays`.
   Sites sites_;
   std::set<size_t> side_;
   uint64_t last_ticket_ = 0;

@@ -11,7 +11,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kPersistAgain = Millis(200);
+constexpr Duration kPersistAgain = Millis(200);
 
 }  // namespace
 
@@ -34,7 +34,7 @@ bool SimControl::Start(const std::vector<std::string>& seeds) {
                  .address = "client-" + AddressOf(node_),
                  .peer_address = AddressOf(node_),
                  .zone = "",
-                 .generation = static_cast<uint64_t>(world_.now().value)};
+                 .generation = static_cast<uint64_t>(world_.now().time_since_epoch().count())};
   config.self.machine = machine_;
   config.self.region = node_.region();
   config.seeds = seeds;
@@ -84,7 +84,7 @@ void SimControl::WantLayout(NodeId from) {
   WakeAt(world_.now());
 }
 
-void SimControl::Change(LayoutChange::What what, Micros timeout, Done done) {
+void SimControl::Change(LayoutChange::What what, Duration timeout, Done done) {
   if (!running()) return done(absl::UnavailableError("connection refused"));
   const uint64_t ticket = next_ticket_++;
   waiting_[ticket] = std::move(done);
@@ -96,7 +96,7 @@ void SimControl::Change(LayoutChange::What what, Micros timeout, Done done) {
   WakeAt(world_.now());
 }
 
-void SimControl::WakeAt(Micros when) {
+void SimControl::WakeAt(Instant when) {
   if (wake_ && *wake_ <= when) return;
   wake_ = when;
   world_.At(when, [this, when, life = life_] {
@@ -154,7 +154,7 @@ void SimControl::Turn() {
     return WakeAt(world_.now() + kPersistAgain);
   }
   if (!running()) return;
-  const Micros next = membership_->next_deadline() - node_.Steady();
+  const Duration next = membership_->next_deadline() - node_.Steady();
   WakeAt(world_.now() + std::max(next, Millis(1)));
 }
 

@@ -47,7 +47,7 @@ class SimControl {
   void Receive(control::Message message);
   void WantLayout(NodeId from);
   using Done = std::function<void(const absl::Status& status)>;
-  void Change(LayoutChange::What what, Micros timeout, Done done);
+  void Change(LayoutChange::What what, Duration timeout, Done done);
   // As StoreDamage::Accept.
   void AcceptDamage() { damage_accepted_ = damage_accepted_ || obstacle_.awaits_consent; }
   bool damage_accepted() const { return damage_accepted_; }
@@ -65,7 +65,7 @@ class SimControl {
 
  private:
   void Turn();
-  void WakeAt(Micros when);
+  void WakeAt(Instant when);
   void Carry(MembershipOutbox& out);
   bool Persist();
   void WatchStore();
@@ -88,8 +88,8 @@ class SimControl {
   RebuildObstacle obstacle_;
   bool damage_accepted_ = false;
   bool rebuilds_next_ = false;
-  Micros watch_at_;
-  std::optional<Micros> wake_;
+  Instant watch_at_;
+  std::optional<Instant> wake_;
 };
 
 }  // namespace gyre::sim

@@ -14,7 +14,7 @@
 namespace gyre::sim {
 namespace {
 
-constexpr Micros kForever = {INT64_MAX / 2};
+constexpr Duration kForever(INT64_MAX / 2);
 constexpr int kIdleTurnsMax = 10'000;  // one after the other, each without an input
 constexpr Table kTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
 
@@ -41,7 +41,7 @@ SimNode::SimNode(World& world, Host& host, const Weather& weather, NodeId id, in
 void SimNode::Start(Layouts layouts) {
   assert(!alive());
   ++life_;
-  steady_offset_ = Micros{static_cast<int64_t>(world_.random().Below(1'000'000'000))};
+  steady_offset_ = Duration(static_cast<int64_t>(world_.random().Below(1'000'000'000)));
   OpenStore();
   Node::Config config = {.self = id_, .limits = limits_, .first_op = life_ << 40, .filling = DurablyFills()};
   std::optional<ActorState> actor;
@@ -189,10 +189,10 @@ void SimNode::ClaimToFill(bool set_back) {
   (void)claimed;
 }
 
-void SimNode::PauseUntil(Micros when) {
+void SimNode::PauseUntil(Instant when) {
   world_.Add(Count::kPauses);
   world_.Trace(name_,
-               [&] { return "pauses for " + std::to_string((when - world_.now()).value / 1000) + " ms"; });
+               [&] { return "pauses for " + std::to_string((when - world_.now()).count() / 1000) + " ms"; });
   paused_until_ = std::max(paused_until_, when);
 }
 
@@ -225,10 +225,10 @@ void SimNode::Push(Input input) {
   if (!alive()) return;
   if (auto* const call = std::get_if<ClientCall>(&input)) call->arrived = Steady();
   inbox_.push_back(std::move(input));
-  WakeAt(world_.now() + world_.random().Between({20}, {200}));
+  WakeAt(world_.now() + world_.random().Between(Duration(20), Duration(200)));
 }
 
-void SimNode::WakeAt(Micros when) {
+void SimNode::WakeAt(Instant when) {
   if (wake_ && *wake_ <= when) return;
   wake_ = when;
   world_.At(when, [this, when, life = life_] {
@@ -247,16 +247,16 @@ void SimNode::Turn() {
   const bool idle = inputs.empty();
   lane_->Turn(inputs);
   host_.TurnEnded(*this);
-  const std::optional<Micros> next = lane_->next_deadline();
+  const std::optional<Instant> next = lane_->next_deadline();
   // What is due and is not done would keep a core of a real node busy, for nothing.
   idle_turns_ = idle && next && *next <= Steady() ? idle_turns_ + 1 : 0;
   if (idle_turns_ > kIdleTurnsMax)
     world_.Violated(name_ + " takes one turn after the other, and does nothing");
-  if (next && *next < kForever) WakeAt(std::max(*next - steady_offset_, world_.now() + Micros{1}));
+  if (next && *next < Instant(kForever)) WakeAt(std::max(*next - steady_offset_, world_.now() + Duration(1)));
 }
 
 Now SimNode::Read() {
-  const int64_t steady_ms = world_.now().value / 1000;
+  const int64_t steady_ms = world_.now().time_since_epoch().count() / 1000;
   const int64_t wall = world_.wall_ms() + steady_ms * drift_ppm_ / 1'000'000 + wall_offset_ms_;
   return {.steady = Steady(), .wall_ms = static_cast<uint64_t>(wall), .slept_ms = slept_ms_};
 }
@@ -265,8 +265,10 @@ void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   for (const Message& message : batch) {
     world_.Trace(name_, [&] { return "-> " + ToString(to).substr(12) + " " + Describe(message); });
     if (const auto* asked = std::get_if<peer::Propose>(&message.body)) {
-      if (asked->is_accept()) host_.RecordSeen(*this, asked->row_key, asked->record);
-      if (asked->is_offer()) host_.OfferSeen(*asked);
+      if (const auto* accept = std::get_if<peer::Accept>(&asked->request))
+        host_.RecordSeen(*this, asked->row_key, accept->record);
+      if (const auto* offer = std::get_if<peer::Offer>(&asked->request))
+        host_.OfferSeen(asked->row_key, *offer);
     }
     if (const auto* page = std::get_if<peer::StorePage>(&message.body)) {
       for (const Row& row : page->rows) host_.RecordSeen(*this, row.row_key, row.record);
@@ -309,12 +311,12 @@ void SimNode::ReadPage(PageRequest request) {
 // The disk is read after a while, and the lane hears of it after another. Now and then that takes seconds.
 void SimNode::ReadLate(std::function<Input()> read) {
   const auto a_while = [this] {
-    if (world_.scripted()) return Micros{20};
+    if (world_.scripted()) return Duration(20);
     if (!healed_ && world_.random().Chance(0.005))
-      return world_.random().Between({20}, weather_.slow_read_max);
-    return world_.random().Skewed({20}, Millis(healed_ ? 1 : 5));
+      return world_.random().Between(Duration(20), weather_.slow_read_max);
+    return world_.random().Skewed(Duration(20), Millis(healed_ ? 1 : 5));
   };
-  const Micros second = a_while();  // not as an argument: compilers evaluate those in different orders
+  const Duration second = a_while();  // not as an argument: compilers evaluate those in different orders
   world_.In(a_while(), [this, life = life_, read = std::move(read), second] {
     if (life != life_ || !alive()) return;
     world_.In(second, [this, life, input = read()] {
@@ -325,13 +327,13 @@ void SimNode::ReadLate(std::function<Input()> read) {
 
 // Between two batches, as the real commit thread does.
 void SimNode::ReadSums(SumRequest request) {
-  world_.In({100}, [this, life = life_, request = std::move(request)] {
+  world_.In(Duration(100), [this, life = life_, request = std::move(request)] {
     if (life != life_ || !alive()) return;
     if (healed_) store_->RecountSome(1'000'000);
     BegunSums begun = BeginSums(*store_, request);
     if (begun.complete()) return Push(std::move(begun.read));
     // More batches may come before the edges are read.
-    world_.In({100}, [this, life, begun = std::move(begun)] {
+    world_.In(Duration(100), [this, life, begun = std::move(begun)] {
       if (life == life_ && alive()) Push(FinishSums(store_->blocks(), begun));
     });
   });
@@ -346,7 +348,7 @@ void SimNode::Commit(Batch batch) {
     host_.RecordSeen(*this, std::string(HintedRowKey(row.row_key)), row.after);
   }
   committing_ = std::move(batch);
-  const Micros delay = world_.random().Skewed({100}, healed_ ? commit_max_healed_ : commit_max_);
+  const Duration delay = world_.random().Skewed(Duration(100), healed_ ? commit_max_healed_ : commit_max_);
   world_.At(std::max(world_.now() + delay, stalled_until_), [this, life = life_] {
     if (life == life_ && committing_) EndCommit();
   });

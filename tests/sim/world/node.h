@@ -29,7 +29,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
     // This node made or passed on this record.
     virtual void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) = 0;
     // The row of an offer is only a guess. It counts as a record once a peer stores it.
-    virtual void OfferSeen(const peer::Propose&) {}
+    virtual void OfferSeen(const std::string& /*row_key*/, const peer::Offer&) {}
     // Of rows and hints. `change.before` is what the disk had.
     virtual void RowDurable(SimNode& node, const RowCommit& change) = 0;
     virtual void TurnEnded(SimNode& node) = 0;
@@ -42,14 +42,14 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   // Before its first start.
   void SetRegion(std::string region) { region_ = std::move(region); }
   // How long a batch takes to become durable, at most, once this node is healed.
-  void SetCommitMax(Micros most) { commit_max_healed_ = most; }
+  void SetCommitMax(Duration most) { commit_max_healed_ = most; }
   // Its wall clock is right, until it jumps.
   void SetExactClock() { wall_offset_ms_ = drift_ppm_ = 0; }
   // A new life, on what the last one left on disk.
   void Start(Layouts layouts);
   void Crash();
   // Stops as gyred does after SIGTERM. `ended` is called unless this life ends otherwise, and must end it.
-  void StopInOrder(Micros notice, std::function<void()> ended);
+  void StopInOrder(Duration notice, std::function<void()> ended);
   // Crashes, and what was on the disk is gone.
   void LoseDisk();
   // Some rows and hints cannot be read any more: what scans the disk fails in the middle.
@@ -89,7 +89,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   // As the identity file has it.
   uint64_t cluster_id() const { return cluster_id_; }
   void SetClusterId(uint64_t id) { cluster_id_ = id; }
-  void PauseUntil(Micros when);
+  void PauseUntil(Instant when);
   void JumpWallClock(int64_t ms) { wall_offset_ms_ += ms; }
   // A jump that the node believes at once, as it does when its machine wakes from a suspend.
   void WakeLater(int64_t ms) {
@@ -100,7 +100,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   // As SetDiskFull(true), with a given level.
   void FillDisk(StoreHealth::Takes takes);
   // No commit ends before `when`.
-  void StallDiskUntil(Micros when) { stalled_until_ = when; }
+  void StallDiskUntil(Instant when) { stalled_until_ = when; }
   // From now on the disk works.
   void Heal();
   void Afflict() { healed_ = false; }
@@ -111,9 +111,9 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   const std::string& region() const { return region_; }
   bool alive() const { return lane_ != nullptr; }
   bool paused() const { return world_.now() < paused_until_; }
-  Micros paused_until() const { return paused_until_; }
+  Instant paused_until() const { return paused_until_; }
   Now Time() { return Read(); }
-  Micros Steady() const { return world_.now() + steady_offset_; }
+  Instant Steady() const { return world_.now() + steady_offset_; }
   uint64_t life() const { return life_; }
   const Lane& lane() const { return *lane_; }
   const NodeLimits& limits() const { return limits_; }
@@ -140,14 +140,14 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   absl::StatusOr<RecordBytes> ReadRow(const std::string& row_key);
   bool ReadFails();
   void ReadLate(std::function<Input()> read);
-  void AwaitIdle(Micros patience, std::function<void()> ended);
+  void AwaitIdle(Instant deadline, std::function<void()> ended);
   void OpenStore();
   void ClaimToFill(bool set_back = false);
   void ForgetWhatRestsOnRows();
   void EraseAll();
   void EndCommit();
   absl::Status Write(const Batch& batch);
-  void WakeAt(Micros when);
+  void WakeAt(Instant when);
   void Turn();
 
   World& world_;
@@ -170,16 +170,16 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   bool needs_scrub_ = false;
   bool healed_ = false;
   bool disk_full_ = false;
-  Micros steady_offset_;
+  Duration steady_offset_ = {};
   int64_t wall_offset_ms_ = 0;
   int64_t slept_ms_ = 0;
   int64_t drift_ppm_ = 0;
   double cache_misses_ = 0;  // the share of rows that are read beside the lane
-  Micros commit_max_;
-  Micros commit_max_healed_ = Millis(2);
-  Micros paused_until_;
-  Micros stalled_until_;
-  std::optional<Micros> wake_;
+  Duration commit_max_ = {};
+  Duration commit_max_healed_ = Millis(2);
+  Instant paused_until_;
+  Instant stalled_until_;
+  std::optional<Instant> wake_;
   int idle_turns_ = 0;
   std::vector<Input> inbox_;
   std::optional<Batch> committing_;

@@ -49,7 +49,7 @@ void SimNode::Unearth(const Copy& copy) {
 }
 
 void SimNode::LoseRows(bool sums_know) {
-  const uint64_t cut = DurableCuts().cut;
+  const Timestamp cut = DurableCuts().cut;
   std::vector<EngineWrite> lost;
   engine_
       .Scan(Table::kRows, {},

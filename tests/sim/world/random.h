@@ -20,12 +20,13 @@ class Random {
   }
   bool Chance(double p) { return static_cast<double>(Next() >> 11) * 0x1p-53 < p; }
   // In [from, to].
-  Micros Between(Micros from, Micros to) {
-    return {from.value + static_cast<int64_t>(Below(static_cast<uint64_t>(to.value - from.value) + 1))};
+  Duration Between(Duration from, Duration to) {
+    return Duration(from.count() +
+                    static_cast<int64_t>(Below(static_cast<uint64_t>(to.count() - from.count()) + 1)));
   }
   // Mostly near `from`, seldom near `to`: a tail like that of real delays.
-  Micros Skewed(Micros from, Micros to) {
-    Micros at = to;
+  Duration Skewed(Duration from, Duration to) {
+    Duration at = to;
     for (int i = 0; i < 3; ++i) at = Between(from, at);
     return at;
   }

@@ -12,23 +12,23 @@ namespace gyre::sim {
 class Sites {
  public:
   // One way, between any two regions. Distance is no fault, so this never ends.
-  void SetDelay(Micros delay) { delay_ = delay; }
-  Micros delay() const { return delay_; }
+  void SetDelay(Duration delay) { delay_ = delay; }
+  Duration delay() const { return delay_; }
   Wire& wire(const std::string& from, const std::string& to) { return wires_[{from, to}]; }
   void EndRateLimits() { wires_.clear(); }
 
   // What the distance adds to a control message. Those are small, and do not queue behind rows.
-  Micros Distance(const std::string& from, const std::string& to) const {
-    return from == to ? Micros{} : delay_;
+  Duration Distance(const std::string& from, const std::string& to) const {
+    return from == to ? Duration() : delay_;
   }
   // What the distance and the queue add to a batch that is sent `now`.
-  Micros Carry(Micros now, const std::string& from, const std::string& to,
-               const std::vector<Message>& batch) {
-    return from == to ? Micros{} : delay_ + wire(from, to).Carry(now, batch);
+  Duration Carry(Instant now, const std::string& from, const std::string& to,
+                 const std::vector<Message>& batch) {
+    return from == to ? Duration() : delay_ + wire(from, to).Carry(now, batch);
   }
 
  private:
-  Micros delay_;
+  Duration delay_ = {};
   std::map<std::pair<std::string, std::string>, Wire> wires_;
 };
 

@@ -18,27 +18,27 @@ struct Weather {
   double crash_at_answer =
       0;  // right after a call was answered, when some of what it did is not durable everywhere
   // Mean times between; 0: never.
-  Micros crash;
-  Micros partition;
-  Micros pause;
-  Micros clock_jump;
-  Micros disk_full;
-  Micros region_cut;
-  Micros slow_link;        // between two regions
-  Micros layout_change;    // of the members
-  bool disk_lost = false;  // of one node, once
-  bool rot = false;        // the same
-  bool far_node = false;   // The links to one node have a delay and a rate.
+  Duration crash = {};
+  Duration partition = {};
+  Duration pause = {};
+  Duration clock_jump = {};
+  Duration disk_full = {};
+  Duration region_cut = {};
+  Duration slow_link = {};      // between two regions
+  Duration layout_change = {};  // of the members
+  bool disk_lost = false;       // of one node, once
+  bool rot = false;             // the same
+  bool far_node = false;        // The links to one node have a delay and a rate.
   // Lasting losses, of several nodes at once (cluster_losses.cc).
   bool deaths = false;
   bool stores_lost = false;
   bool older_copies = false;
   bool lasting() const { return deaths || stores_lost || older_copies; }
 
-  Micros slow_max = Millis(800);
-  Micros commit_max = Millis(8);
-  Micros slow_commit_max = Millis(300);  // of some disks
-  Micros slow_read_max = Seconds(3);     // of one read in a hundred
+  Duration slow_max = Millis(800);
+  Duration commit_max = Millis(8);
+  Duration slow_commit_max = Millis(300);  // of some disks
+  Duration slow_read_max = Seconds(3);     // of one read in a hundred
   int64_t clock_jump_ms_max = 200;
 
   // Each kind is absent in about half of all simulations, so that each also meets the others' absence.
@@ -47,8 +47,8 @@ struct Weather {
     const auto maybe = [&](double& chance, double most) {
       if (random.Chance(0.5)) chance = most * static_cast<double>(random.Below(1000) + 1) / 1000;
     };
-    const auto every = [&](Micros& mean, Micros least) {
-      if (random.Chance(0.5)) mean = random.Between(least, {least.value * 6});
+    const auto every = [&](Duration& mean, Duration least) {
+      if (random.Chance(0.5)) mean = random.Between(least, least * 6);
     };
     maybe(w.loss, 0.15);
     maybe(w.doubled, 0.1);

@@ -15,7 +15,9 @@ inline uint64_t RoughBytes(const Message& message) {
   constexpr uint64_t kSmall = 32;
   const auto payload = [](const auto& body) -> uint64_t {
     uint64_t bytes = 0;
-    if constexpr (requires { body.record; }) {
+    if constexpr (requires { body.record_bytes(); }) {
+      bytes = body.record_bytes();
+    } else if constexpr (requires { body.record; }) {
       if (body.record) bytes = body.record->size();
     } else if constexpr (requires { body.rows.front().record; }) {
       for (const Row& row : body.rows) bytes += row.row_key.size() + row.record->size();
@@ -30,13 +32,13 @@ inline uint64_t RoughBytes(const Message& message) {
 }
 
 struct Wire {
-  Micros delay = {};
+  Duration delay = {};
   uint64_t bytes_per_second = 0;  // 0: unlimited
   uint64_t bytes_carried = 0;
-  Micros free_at = {};
+  Instant free_at = {};
 
   // How long a batch takes that is sent `now`.
-  Micros Carry(Micros now, const std::vector<Message>& batch) {
+  Duration Carry(Instant now, const std::vector<Message>& batch) {
     if (bytes_per_second == 0) return delay;
     uint64_t bytes = 0;
     for (const Message& message : batch) bytes += RoughBytes(message);

@@ -193,7 +193,7 @@ class World {
         bool watchers = false)
       : random_(seed), tracing_(tracing), slower_(slower), kind_(kind), watchers_(watchers) {}
 
-  Micros now() const { return now_; }
+  Instant now() const { return now_; }
   Random& random() { return random_; }
   bool scripted() const { return kind_ == SimulationKind::kScripted; }
   bool recoveries() const { return kind_ == SimulationKind::kRecoveries || put_pages(); }
@@ -205,17 +205,19 @@ class World {
   void PlayRegions() { regions_ = true; }
   // As in a real cluster, a node that is no member has no links.
   bool only_members_link() const { return recoveries() || regions_; }
-  int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
+  int64_t wall_ms() const {
+    return 1'700'000'000'000 + now_.time_since_epoch().count() / 1000;
+  }  // of a clock that is right
   // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
-  Micros Slowly(Micros usual) const { return {usual.value * slower_}; }
+  Duration Slowly(Duration usual) const { return usual * slower_; }
 
   // Events of one moment happen in the order in which they were asked for.
-  void At(Micros when, std::function<void()> what) {
+  void At(Instant when, std::function<void()> what) {
     events_.push({std::max(when, now_), ++sequence_, std::move(what)});
   }
-  void In(Micros delay, std::function<void()> what) { At(now_ + delay, std::move(what)); }
+  void In(Duration delay, std::function<void()> what) { At(now_ + delay, std::move(what)); }
   // Runs what is due until `end`, or until something is violated.
-  void RunUntil(Micros end) {
+  void RunUntil(Instant end) {
     while (ok() && !events_.empty() && events_.top().at <= end) {
       Event event = std::move(const_cast<Event&>(events_.top()));
       events_.pop();
@@ -227,8 +229,8 @@ class World {
 
   // Runs until `met`, which is asked `every` so often. False if it is not within `patience`, or something is
   // violated.
-  bool Await(const std::function<bool()>& met, Micros patience, Micros every) {
-    for (const Micros end = now_ + patience; ok() && now_ < end; RunUntil(now_ + every)) {
+  bool Await(const std::function<bool()>& met, Duration patience, Duration every) {
+    for (const Instant end = now_ + patience; ok() && now_ < end; RunUntil(now_ + every)) {
       if (met()) return true;
     }
     return false;
@@ -255,7 +257,7 @@ class World {
 
  private:
   struct Event {
-    Micros at;
+    Instant at;
     uint64_t sequence = 0;
     std::function<void()> what;
     bool operator>(const Event& other) const {
@@ -271,7 +273,7 @@ class World {
   bool watchers_;
   bool sets_ = false;
   bool regions_ = false;
-  Micros now_;
+  Instant now_;
   uint64_t sequence_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
   uint64_t digest_ = 0;

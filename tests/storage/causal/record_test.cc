@@ -21,7 +21,7 @@ std::string Show(const Record& record) {
   std::string text;
   for (const Version& version : record.versions) {
     if (!text.empty()) text += ' ';
-    text += static_cast<char>('A' + version.dot.actor.node - 1) + std::to_string(version.dot.counter);
+    text += static_cast<char>('A' + version.dot.actor.node - 1) + std::to_string(version.dot.counter.bits());
   }
   return text;
 }
@@ -78,8 +78,8 @@ struct Script {
   static std::vector<Dot> Dots(const std::string& text) {
     std::vector<Dot> dots;
     for (size_t i = 0; i + 1 < text.size(); i += 2) {
-      dots.push_back(
-          DotOf(static_cast<uint64_t>(text[i] - 'A' + 1), static_cast<uint64_t>(text[i + 1] - '0')));
+      dots.push_back(DotOf(static_cast<uint64_t>(text[i] - 'A' + 1),
+                           Timestamp(static_cast<uint64_t>(text[i + 1] - '0'))));
     }
     return dots;
   }
@@ -94,7 +94,8 @@ struct Script {
       MarkRetried(at, {0, static_cast<uint64_t>(step[2] - '0')});
       return;
     }
-    const Dot dot = DotOf(static_cast<uint64_t>(step[0] - 'A' + 1), static_cast<uint64_t>(step[2] - '0'));
+    const Dot dot =
+        DotOf(static_cast<uint64_t>(step[0] - 'A' + 1), Timestamp(static_cast<uint64_t>(step[2] - '0')));
     const size_t colon = step.find(':');
     CausalContext context;
     if (colon != std::string::npos) context.seen = VectorOf(Dots(step.substr(colon + 1)));
@@ -130,17 +131,17 @@ TEST(Record, ADeleteLeavesATombstoneAsYoungAsItself) {
   Record record;
   EXPECT_TRUE(record.empty());
   EXPECT_FALSE(record.tombstone());
-  ApplyPut(record, ValueOf(DotOf(A, 1)), nullptr);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1))), nullptr);
   EXPECT_FALSE(record.tombstone());
-  ApplyDelete(record, DotOf(B, 9), Seen({DotOf(A, 1)}));
+  ApplyDelete(record, DotOf(B, Timestamp(9)), Seen({DotOf(A, Timestamp(1))}));
   EXPECT_TRUE(record.tombstone());
-  EXPECT_EQ(record.seen, VectorOf({DotOf(A, 1), DotOf(B, 9)}));
+  EXPECT_EQ(record.seen, VectorOf({DotOf(A, Timestamp(1)), DotOf(B, Timestamp(9))}));
 }
 
 TEST(Record, AMarkIsMadeOnceAndStays) {
   Record record;
   EXPECT_FALSE(MarkRetried(record, {0, 7}));
-  ApplyPut(record, ValueOf(DotOf(A, 1), 7), nullptr);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1)), 7), nullptr);
   const Record unmarked = record;
   EXPECT_FALSE(MarkRetried(record, {0, 8}));
   EXPECT_FALSE(MarkRetried(record, {}));
@@ -154,103 +155,110 @@ TEST(Record, AMarkIsMadeOnceAndStays) {
 TEST(Record, AWriterHasSeenTheTwinsOfItsWrite) {
   Record record;
   const CausalContext nothing;
-  ApplyPut(record, ValueOf(DotOf(A, 1), 7), nullptr);
-  ApplyPut(record, ValueOf(DotOf(B, 2), 7, true), &nothing);
-  EXPECT_EQ(ContextAfterWrite(record, DotOf(A, 1), &nothing).seen, record.seen);
-  ApplyPut(record, ValueOf(DotOf(C, 3)), &nothing);
-  EXPECT_EQ(ContextAfterWrite(record, DotOf(A, 1), &nothing).own, (NamedWrite{DotOf(A, 1), {0, 7}}));
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1)), 7), nullptr);
+  ApplyPut(record, ValueOf(DotOf(B, Timestamp(2)), 7, true), &nothing);
+  EXPECT_EQ(ContextAfterWrite(record, DotOf(A, Timestamp(1)), &nothing).seen, record.seen);
+  ApplyPut(record, ValueOf(DotOf(C, Timestamp(3))), &nothing);
+  EXPECT_EQ(ContextAfterWrite(record, DotOf(A, Timestamp(1)), &nothing).own,
+            (NamedWrite{DotOf(A, Timestamp(1)), {0, 7}}));
 }
 
 TEST(Record, ADroppedRetryLeavesItsIdAndWhatSupersededIt) {
   Record record;
   const CausalContext nothing;
-  ApplyPut(record, ValueOf(DotOf(A, 1), 7, true), &nothing);
-  ApplyPut(record, ValueOf(DotOf(A, 2), 8), nullptr);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1)), 7, true), &nothing);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(2)), 8), nullptr);
   ASSERT_EQ(record.superseded.size(), 1u);
-  EXPECT_EQ(record.superseded[0], (SupersededWrite{{0, 7}, DotOf(A, 2)}));
+  EXPECT_EQ(record.superseded[0], (SupersededWrite{{0, 7}, DotOf(A, Timestamp(2))}));
   // An unmarked write leaves nothing.
-  ApplyPut(record, ValueOf(DotOf(A, 3)), nullptr);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(3))), nullptr);
   EXPECT_EQ(record.superseded.size(), 1u);
 }
 
 TEST(Record, MergeKeepsTheHighestDotPerSupersededId) {
-  const Record a{.seen = VectorOf({DotOf(A, 4)}), .versions = {}, .superseded = {{{0, 7}, DotOf(A, 4)}}};
-  const Record b{.seen = VectorOf({DotOf(B, 3)}),
+  const Record a{.seen = VectorOf({DotOf(A, Timestamp(4))}),
                  .versions = {},
-                 .superseded = {{{0, 5}, DotOf(B, 1)}, {{0, 7}, DotOf(B, 3)}}};
-  const std::vector<SupersededWrite> both = {{{0, 5}, DotOf(B, 1)}, {{0, 7}, DotOf(A, 4)}};
+                 .superseded = {{{0, 7}, DotOf(A, Timestamp(4))}}};
+  const Record b{.seen = VectorOf({DotOf(B, Timestamp(3))}),
+                 .versions = {},
+                 .superseded = {{{0, 5}, DotOf(B, Timestamp(1))}, {{0, 7}, DotOf(B, Timestamp(3))}}};
+  const std::vector<SupersededWrite> both = {{{0, 5}, DotOf(B, Timestamp(1))},
+                                             {{0, 7}, DotOf(A, Timestamp(4))}};
   EXPECT_EQ(Merge(a, b).superseded, both);
   EXPECT_EQ(Merge(b, a).superseded, both);
 }
 
 TEST(OwnDots, AWriterThatIsAloneHasSeenEverything) {
   Record record;
-  ApplyPut(record, ValueOf(DotOf(A, 1)), nullptr);
-  ApplyPut(record, ValueOf(DotOf(B, 2)), nullptr);
-  const CausalContext after = ContextAfterWrite(record, DotOf(B, 2), nullptr);
-  EXPECT_EQ(after, Seen({DotOf(A, 1), DotOf(B, 2)}));
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1))), nullptr);
+  ApplyPut(record, ValueOf(DotOf(B, Timestamp(2))), nullptr);
+  const CausalContext after = ContextAfterWrite(record, DotOf(B, Timestamp(2)), nullptr);
+  EXPECT_EQ(after, Seen({DotOf(A, Timestamp(1)), DotOf(B, Timestamp(2))}));
 }
 
 // As one whose put is answered again, when another has come beside it.
 TEST(OwnDots, AWriterWithoutAContextHasNotSeenTheSiblingsOfItsWrite) {
   Record record;
   const CausalContext nothing;
-  ApplyPut(record, ValueOf(DotOf(A, 1)), nullptr);
-  ApplyPut(record, ValueOf(DotOf(B, 2)), &nothing);
-  const CausalContext after = ContextAfterWrite(record, DotOf(A, 1), nullptr);
-  EXPECT_TRUE(after.Covers(DotOf(A, 1)));
-  EXPECT_FALSE(after.Covers(DotOf(B, 2)));
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1))), nullptr);
+  ApplyPut(record, ValueOf(DotOf(B, Timestamp(2))), &nothing);
+  const CausalContext after = ContextAfterWrite(record, DotOf(A, Timestamp(1)), nullptr);
+  EXPECT_TRUE(after.Covers(DotOf(A, Timestamp(1))));
+  EXPECT_FALSE(after.Covers(DotOf(B, Timestamp(2))));
 }
 
 TEST(OwnDots, AWriterWithSiblingsOverwritesItsOwnValueOnly) {
   Record record;
   const CausalContext nothing;
-  ApplyPut(record, ValueOf(DotOf(A, 1)), &nothing);
-  ApplyPut(record, ValueOf(DotOf(A, 2)), &nothing);
-  CausalContext mine = ContextAfterWrite(record, DotOf(A, 2), &nothing);
-  EXPECT_EQ(mine.own, NamedWrite{DotOf(A, 2)});
-  EXPECT_TRUE(mine.Covers(DotOf(A, 2)));
-  EXPECT_FALSE(mine.Covers(DotOf(A, 1)));
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(1))), &nothing);
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(2))), &nothing);
+  CausalContext mine = ContextAfterWrite(record, DotOf(A, Timestamp(2)), &nothing);
+  EXPECT_EQ(mine.own, NamedWrite{DotOf(A, Timestamp(2))});
+  EXPECT_TRUE(mine.Covers(DotOf(A, Timestamp(2))));
+  EXPECT_FALSE(mine.Covers(DotOf(A, Timestamp(1))));
 
-  ApplyPut(record, ValueOf(DotOf(B, 3)), &mine);
+  ApplyPut(record, ValueOf(DotOf(B, Timestamp(3))), &mine);
   EXPECT_EQ(Show(record), "A1 B3");
-  mine = ContextAfterWrite(record, DotOf(B, 3), &mine);
-  EXPECT_EQ(mine.own, NamedWrite{DotOf(B, 3)});
+  mine = ContextAfterWrite(record, DotOf(B, Timestamp(3)), &mine);
+  EXPECT_EQ(mine.own, NamedWrite{DotOf(B, Timestamp(3))});
 
-  ApplyDelete(record, DotOf(B, 4), mine);
+  ApplyDelete(record, DotOf(B, Timestamp(4)), mine);
   EXPECT_EQ(Show(record), "A1");
-  mine = ContextAfterWrite(record, DotOf(B, 4), &mine);
-  EXPECT_EQ(mine.own, NamedWrite{DotOf(B, 4)});
-  EXPECT_FALSE(mine.Covers(DotOf(A, 1)));
+  mine = ContextAfterWrite(record, DotOf(B, Timestamp(4)), &mine);
+  EXPECT_EQ(mine.own, NamedWrite{DotOf(B, Timestamp(4))});
+  EXPECT_FALSE(mine.Covers(DotOf(A, Timestamp(1))));
 }
 
 // The coordinator of the next write need not have the last one: that one stays dead wherever it turns up.
 TEST(OwnDots, AWriteThatIsNamedStaysDeadWhereItHasYetToArrive) {
   const CausalContext nothing;
   Record there;
-  ApplyPut(there, ValueOf(DotOf(A, 1), 1), &nothing);
-  ApplyPut(there, ValueOf(DotOf(A, 2), 7), &nothing);
-  const CausalContext mine = ContextAfterWrite(there, DotOf(A, 2), &nothing);
+  ApplyPut(there, ValueOf(DotOf(A, Timestamp(1)), 1), &nothing);
+  ApplyPut(there, ValueOf(DotOf(A, Timestamp(2)), 7), &nothing);
+  const CausalContext mine = ContextAfterWrite(there, DotOf(A, Timestamp(2)), &nothing);
 
   Record here;
-  ApplyPut(here, ValueOf(DotOf(B, 3), 8), &mine);
-  EXPECT_FALSE(here.seen.Covers(DotOf(A, 2)));
-  EXPECT_EQ(here.superseded, (std::vector<SupersededWrite>{{{0, 7}, DotOf(B, 3)}}));
+  ApplyPut(here, ValueOf(DotOf(B, Timestamp(3)), 8), &mine);
+  EXPECT_FALSE(here.seen.Covers(DotOf(A, Timestamp(2))));
+  EXPECT_EQ(here.superseded, (std::vector<SupersededWrite>{{{0, 7}, DotOf(B, Timestamp(3))}}));
   EXPECT_EQ(Show(Merge(here, there)), "A1 B3");
 
   Record deleted;
-  ApplyDelete(deleted, DotOf(C, 4), mine);
+  ApplyDelete(deleted, DotOf(C, Timestamp(4)), mine);
   EXPECT_EQ(Show(Merge(deleted, there)), "A1");
 }
 
 TEST(Visible, HidesWhatExpiredAndShowsTwinsOnce) {
-  Record record{.seen = VectorOf({DotOf(A, 9), DotOf(B, 9)}), .versions = {}, .superseded = {}};
-  record.versions = {ValueOf(DotOf(A, 1), 7), ValueOf(DotOf(B, 2), 7, true), ValueOf(DotOf(A, 3)),
-                     ValueOf(DotOf(A, 4)), ValueOf(DotOf(A, 5), 8)};
+  Record record{
+      .seen = VectorOf({DotOf(A, Timestamp(9)), DotOf(B, Timestamp(9))}), .versions = {}, .superseded = {}};
+  record.versions = {ValueOf(DotOf(A, Timestamp(1)), 7), ValueOf(DotOf(B, Timestamp(2)), 7, true),
+                     ValueOf(DotOf(A, Timestamp(3))), ValueOf(DotOf(A, Timestamp(4))),
+                     ValueOf(DotOf(A, Timestamp(5)), 8)};
   record.versions[2].expires_ms = 100;
   const auto shown = [&](uint64_t now_ms) {
     std::vector<uint64_t> counters;
-    for (const Version* version : VisibleVersions(record, now_ms)) counters.push_back(version->dot.counter);
+    for (const Version* version : VisibleVersions(record, now_ms))
+      counters.push_back(version->dot.counter.bits());
     return counters;
   };
   EXPECT_EQ(shown(99), (std::vector<uint64_t>{1, 3, 4, 5}));
@@ -261,33 +269,35 @@ TEST(Visible, HidesWhatExpiredAndShowsTwinsOnce) {
 }
 
 TEST(Dots, AreOrderedByClockThenActor) {
-  EXPECT_LT(DotOf(B, 1), DotOf(A, 2));
-  EXPECT_LT(DotOf(A, 2), DotOf(B, 2));
-  EXPECT_LT(DotOf(A, 2, 0), DotOf(A, 2, 1));
-  EXPECT_EQ(ToString(DotOf(0x9fe1, 1234, 3)), "0000000000009fe1.3@1234");
-  EXPECT_EQ(ToString(VectorOf({DotOf(C, 2), DotOf(A, 1)})), "{0000000000000001.0@1, 0000000000000003.0@2}");
+  EXPECT_LT(DotOf(B, Timestamp(1)), DotOf(A, Timestamp(2)));
+  EXPECT_LT(DotOf(A, Timestamp(2)), DotOf(B, Timestamp(2)));
+  EXPECT_LT(DotOf(A, Timestamp(2), 0), DotOf(A, Timestamp(2), 1));
+  EXPECT_EQ(ToString(DotOf(0x9fe1, Timestamp(1234), 3)), "0000000000009fe1.3@1234");
+  EXPECT_EQ(ToString(VectorOf({DotOf(C, Timestamp(2)), DotOf(A, Timestamp(1))})),
+            "{0000000000000001.0@1, 0000000000000003.0@2}");
   EXPECT_EQ(ToString(VersionVector{}), "{}");
-  EXPECT_EQ(MillisOfCounter(CounterOfMillis(1'700'000'000'000) + 65'535), 1'700'000'000'000u);
+  EXPECT_EQ(Timestamp(Timestamp::FromMillis(1'700'000'000'000).bits() + 65'535).millis(), 1'700'000'000'000u);
 }
 
 TEST(Vectors, KnowTheHighestEntry) {
-  const VersionVector vector = VectorOf({DotOf(A, 5), DotOf(B, 5), DotOf(C, 2), DotOf(A, 3)});
-  EXPECT_EQ(vector.Max(), 5u);
-  EXPECT_EQ(vector.Highest(), DotOf(B, 5));
-  EXPECT_EQ(vector.CounterOf({A, 0}), 5u);
-  EXPECT_EQ(vector.CounterOf({A, 1}), 0u);
-  EXPECT_FALSE(vector.Covers(DotOf(C, 3)));
-  EXPECT_EQ(VersionVector{}.Max(), 0u);
+  const VersionVector vector = VectorOf(
+      {DotOf(A, Timestamp(5)), DotOf(B, Timestamp(5)), DotOf(C, Timestamp(2)), DotOf(A, Timestamp(3))});
+  EXPECT_EQ(vector.Max(), Timestamp(5));
+  EXPECT_EQ(vector.Highest(), DotOf(B, Timestamp(5)));
+  EXPECT_EQ(vector.CounterOf({A, 0}), Timestamp(5));
+  EXPECT_EQ(vector.CounterOf({A, 1}), Timestamp());
+  EXPECT_FALSE(vector.Covers(DotOf(C, Timestamp(3))));
+  EXPECT_EQ(VersionVector{}.Max(), Timestamp());
 }
 
 TEST(RecordDeathTest, WritesMustBeAboveWhatIsThere) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   Record record;
-  ApplyPut(record, ValueOf(DotOf(A, 5)), nullptr);
-  EXPECT_DEATH(ApplyPut(record, ValueOf(DotOf(B, 5)), nullptr), "record.seen.Max");
-  EXPECT_DEATH(ApplyDelete(record, DotOf(A, 6), Seen({DotOf(B, 6)})), "context->Max");
-  const CausalContext later{.seen = {}, .own = {{DotOf(B, 6), {0, 7}}}};
-  EXPECT_DEATH(ApplyDelete(record, DotOf(A, 6), later), "context->Max");
+  ApplyPut(record, ValueOf(DotOf(A, Timestamp(5))), nullptr);
+  EXPECT_DEATH(ApplyPut(record, ValueOf(DotOf(B, Timestamp(5))), nullptr), "record.seen.Max");
+  EXPECT_DEATH(ApplyDelete(record, DotOf(A, Timestamp(6)), Seen({DotOf(B, Timestamp(6))})), "context->Max");
+  const CausalContext later{.seen = {}, .own = {{DotOf(B, Timestamp(6)), {0, 7}}}};
+  EXPECT_DEATH(ApplyDelete(record, DotOf(A, Timestamp(6)), later), "context->Max");
 }
 
 }  // namespace

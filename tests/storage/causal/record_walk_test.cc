@@ -142,7 +142,7 @@ class Walk {
   Actor ActorOf(size_t node) const { return {node + 1, incarnation_[node]}; }
 
   std::pair<Dot, Known> Mint(size_t node, Known base, const Known* context, bool is_delete) {
-    const Dot dot{ActorOf(node), ++time_};
+    const Dot dot{ActorOf(node), Timestamp(++time_)};
     writes_[dot] = {
         .past = context ? context->writes : base.writes, .durable_on = {}, .is_delete = is_delete};
     CausalContext seen;
@@ -194,7 +194,7 @@ class Walk {
       writes_[message.dot].durable_on.insert(message.to);
       return;
     }
-    uint64_t own = 0;
+    Timestamp own;
     for (const auto& hint : hints_) {
       if (hint) own = std::max(own, hint->record.seen.CounterOf(ActorOf(kFallback)));
     }

@@ -16,7 +16,7 @@
 
 namespace gyre::testing {
 
-inline Dot DotOf(uint64_t node, uint64_t counter, uint32_t incarnation = 0) {
+inline Dot DotOf(uint64_t node, Timestamp counter, uint32_t incarnation = 0) {
   return {{node, incarnation}, counter};
 }
 
@@ -166,8 +166,8 @@ class World {
 
   void Write(size_t node, bool put, const Reader* reader) {
     Replica& replica = replicas_[node];
-    const uint64_t floor = std::max(replica.record.seen.Max(), reader ? reader->context.Max() : 0);
-    const Dot dot = DotOf(node + 1, floor + 1 + Below(3));
+    const Timestamp floor = std::max(replica.record.seen.Max(), reader ? reader->context.Max() : Timestamp());
+    const Dot dot = DotOf(node + 1, Timestamp(floor.bits() + 1 + Below(3)));
     Event event{.put = put, .past = reader ? reader->seen : replica.known};
     if (reader != nullptr && reader->context.own) {
       const NamedWrite& own = *reader->context.own;

@@ -15,10 +15,11 @@ using testing::VectorOf;
 
 const CausalContext kContexts[] = {
     {},
-    {.seen = VectorOf({DotOf(1, 5)}), .own = {}},
-    {.seen = VectorOf({DotOf(1, 5), DotOf(~uint64_t{0}, kCounterMax, ~uint32_t{0})}), .own = {}},
-    {.seen = {}, .own = {{DotOf(3, 9, 300), {~uint64_t{0}, 1}}}},
-    {.seen = VectorOf({DotOf(1, 5), DotOf(2, 1)}), .own = {{DotOf(3, 9), {}}}},
+    {.seen = VectorOf({DotOf(1, Timestamp(5))}), .own = {}},
+    {.seen = VectorOf({DotOf(1, Timestamp(5)), DotOf(~uint64_t{0}, kTimestampMax, ~uint32_t{0})}), .own = {}},
+    {.seen = {}, .own = {{DotOf(3, Timestamp(9), 300), {~uint64_t{0}, 1}}}},
+    {.seen = VectorOf({DotOf(1, Timestamp(5)), DotOf(2, Timestamp(1))}),
+     .own = {{DotOf(3, Timestamp(9)), {}}}},
 };
 
 TEST(ContextCodec, ReadsWhatItWrote) {

@@ -7,8 +7,8 @@ namespace gyre {
 namespace {
 
 TEST(MetaCodec, ReadsWhatItWrote) {
-  for (const ActorState& state :
-       {ActorState{}, ActorState{7, 1234, true}, ActorState{~uint32_t{0}, ~uint64_t{0}, false}}) {
+  for (const ActorState& state : {ActorState{}, ActorState{7, Timestamp(1234), true},
+                                  ActorState{~uint32_t{0}, Timestamp(~uint64_t{0}), false}}) {
     const std::string bytes = EncodeActorState(state);
     EXPECT_EQ(bytes.size(), 22u);
     const auto decoded = DecodeActorState(bytes);
@@ -18,7 +18,7 @@ TEST(MetaCodec, ReadsWhatItWrote) {
 }
 
 TEST(MetaCodec, FindsEveryFlippedBitAndEveryCut) {
-  const std::string bytes = EncodeActorState({7, 1234, true});
+  const std::string bytes = EncodeActorState({7, Timestamp(1234), true});
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string flipped = bytes;
     flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));

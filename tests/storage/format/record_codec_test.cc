@@ -50,14 +50,16 @@ RecordBytes Shared(const Record& record) { return std::make_shared<const std::st
 
 // The record that storage/FORMAT.md shows.
 Record Example() {
-  Record record{.seen = VectorOf({DotOf(0xa, 0x20, 1), DotOf(0xb, 0x30)}), .versions = {}, .superseded = {}};
-  Version version{.dot = DotOf(0xb, 0x30),
+  Record record{.seen = VectorOf({DotOf(0xa, Timestamp(0x20), 1), DotOf(0xb, Timestamp(0x30))}),
+                .versions = {},
+                .superseded = {}};
+  Version version{.dot = DotOf(0xb, Timestamp(0x30)),
                   .write_id = {.high = 1, .low = 2},
                   .retried = true,
                   .expires_ms = 0x1234,
                   .value = "milk"};
   record.versions.push_back(version);
-  record.superseded.push_back({{3, 4}, DotOf(0xa, 0x20, 1)});
+  record.superseded.push_back({{3, 4}, DotOf(0xa, Timestamp(0x20), 1)});
   return record;
 }
 
@@ -108,9 +110,10 @@ TEST(RecordCodec, KnowsWhatWasPutLast) {
   Record record;
   EXPECT_EQ(NewestPut(EncodeRecord(record)), NamedWrite{});
   const CausalContext nothing;
-  ApplyPut(record, {.dot = DotOf(1, 5), .write_id = {3, 4}, .expires_ms = 9, .value = "a"}, &nothing);
-  ApplyPut(record, {.dot = DotOf(2, 6), .write_id = {1, 2}, .value = "b"}, &nothing);
-  const NamedWrite last = {DotOf(2, 6), {1, 2}};
+  ApplyPut(record, {.dot = DotOf(1, Timestamp(5)), .write_id = {3, 4}, .expires_ms = 9, .value = "a"},
+           &nothing);
+  ApplyPut(record, {.dot = DotOf(2, Timestamp(6)), .write_id = {1, 2}, .value = "b"}, &nothing);
+  const NamedWrite last = {DotOf(2, Timestamp(6)), {1, 2}};
   EXPECT_EQ(NewestPut(EncodeRecord(record)), last);
   EXPECT_EQ(NewestPut("rot"), NamedWrite{});
 
@@ -118,11 +121,11 @@ TEST(RecordCodec, KnowsWhatWasPutLast) {
   EXPECT_EQ(*WithSuperseded(bytes(record), last), EncodeRecord(record)) << "its value is there";
   EXPECT_EQ(WithSuperseded(nullptr, last), nullptr);
   const Record before = record;
-  ApplyPut(record, {.dot = DotOf(2, 7), .value = "c"}, nullptr);
+  ApplyPut(record, {.dot = DotOf(2, Timestamp(7)), .value = "c"}, nullptr);
   const Record known = *DecodeRecord(*WithSuperseded(bytes(record), last));
-  EXPECT_EQ(known.superseded, (std::vector<SupersededWrite>{{{1, 2}, DotOf(2, 6)}}));
+  EXPECT_EQ(known.superseded, (std::vector<SupersededWrite>{{{1, 2}, DotOf(2, Timestamp(6))}}));
   EXPECT_EQ(known.versions, record.versions);
-  EXPECT_EQ(*WithSuperseded(bytes(before), {DotOf(2, 7), {7, 7}}), EncodeRecord(before))
+  EXPECT_EQ(*WithSuperseded(bytes(before), {DotOf(2, Timestamp(7)), {7, 7}}), EncodeRecord(before))
       << "it has not seen that";
 }
 
@@ -272,18 +275,18 @@ TEST(RecordCodec, AcceptsRandomBytesOnlyWhenCanonical) {
 
 TEST(SeenCounter, ReadsTheVectorAlone) {
   const std::string bytes = EncodeRecord(Example());
-  EXPECT_EQ(SeenCounter(bytes, {0xa, 1}), 0x20u);
-  EXPECT_EQ(SeenCounter(bytes, {0xb, 0}), 0x30u);
-  EXPECT_EQ(SeenCounter(bytes, {0xa, 0}), 0u);
+  EXPECT_EQ(SeenCounter(bytes, {0xa, 1}), Timestamp(0x20));
+  EXPECT_EQ(SeenCounter(bytes, {0xb, 0}), Timestamp(0x30));
+  EXPECT_EQ(SeenCounter(bytes, {0xa, 0}), Timestamp());
   for (size_t size = 0; size < 36; ++size)
-    EXPECT_EQ(SeenCounter(bytes.substr(0, size), {0xa, 1}), 0u) << size;
+    EXPECT_EQ(SeenCounter(bytes.substr(0, size), {0xa, 1}), Timestamp()) << size;
 }
 
 TEST(MergeBytes, ReturnsASideWhenTheMergeEqualsIt) {
   Record older;
-  ApplyPut(older, ValueOf(DotOf(1, 1)), nullptr);
+  ApplyPut(older, ValueOf(DotOf(1, Timestamp(1))), nullptr);
   Record newer = older;
-  ApplyPut(newer, ValueOf(DotOf(1, 2)), nullptr);
+  ApplyPut(newer, ValueOf(DotOf(1, Timestamp(2))), nullptr);
   const RecordBytes a = Shared(older);
   const RecordBytes b = Shared(newer);
   constexpr ConflictRule kRule = ConflictRule::kSiblings;

@@ -60,7 +60,7 @@ struct LayoutChange {
   };
   using What = std::variant<Create, Set, Drop, Members, Abort, Finish, GiveUp, TakeOver>;
   uint64_t ticket = 0;
-  Micros deadline;
+  Instant deadline;
   What what;
   // OK and ALREADY_EXISTS are told when the members that are up have the layout. That is waited for until
   // the deadline, and for two seconds at most.

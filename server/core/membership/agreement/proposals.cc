@@ -10,13 +10,14 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kAskAgain = Millis(200);  // voters that have not answered
-constexpr Micros kBackOff = Millis(20);  // the unit of jitter after a refusal; doubles with each one in a row
+constexpr Duration kAskAgain = Millis(200);  // voters that have not answered
+constexpr Duration kBackOff =
+    Millis(20);  // the unit of jitter after a refusal; doubles with each one in a row
 constexpr int kDoublingsMax = 5;
 // Rounds with a majority and unanimous ones take turns of this length, where both could choose the layout.
-constexpr Micros kRoundsTakeTurns = Millis(1500);
+constexpr Duration kRoundsTakeTurns = Millis(1500);
 // An attempt of this node's own rests so long when another node begins a unanimous round.
-constexpr Micros kStandBack = Millis(700);
+constexpr Duration kStandBack = Millis(700);
 
 // An older node that is away is refused when it returns. An abort may be the way to get rid of one.
 absl::Status CheckVersions(const Knowledge& known, const Layout& next) {
@@ -130,7 +131,7 @@ bool Proposals::IsTimeForUnanimity(Now now, const Layout& wanted) const {
   const bool recovers = wanted.given_up != known_.view()->layout.given_up ||
                         std::holds_alternative<LayoutChange::GiveUp>(pending.change.what) ||
                         (std::holds_alternative<LayoutChange::Finish>(pending.change.what) && votes_lost);
-  if (!recovers || (now.steady - pending.since).value / kRoundsTakeTurns.value % 2 == 0) return false;
+  if (!recovers || (now.steady - pending.since) / kRoundsTakeTurns % 2 == 0) return false;
   return std::ranges::none_of(AskedUnanimously(wanted),
                               [&](NodeId node) { return known_.detector.Suspects(node); });
 }
@@ -156,8 +157,8 @@ void Proposals::StandBack(Now now) {
   retry_at_ = now.steady + kStandBack;
 }
 
-Micros Proposals::next_deadline(Micros at_most) const {
-  Micros next = proposer_ ? std::min(at_most, retry_at_) : at_most;
+Instant Proposals::next_deadline(Instant at_most) const {
+  Instant next = proposer_ ? std::min(at_most, retry_at_) : at_most;
   for (const Pending& pending : changes_) next = std::min(next, pending.change.deadline);
   return next;
 }
@@ -198,8 +199,8 @@ std::optional<control::LayoutPush> Proposals::Heed(Now now, Proposer::Verdict ve
     case Proposer::Verdict::kRefused: {
       votes_.SawRound(proposer_->highest().round);
       const uint64_t units = uint64_t{2} << std::min(refusals_++, kDoublingsMax);
-      const auto unit = static_cast<uint64_t>(kBackOff.value);
-      retry_at_ = now.steady + kBackOff + Micros{static_cast<int64_t>(random_.Below(units * unit))};
+      const auto unit = static_cast<uint64_t>(kBackOff.count());
+      retry_at_ = now.steady + kBackOff + Duration(static_cast<int64_t>(random_.Below(units * unit)));
       break;
     }
     case Proposer::Verdict::kChosen: {

@@ -60,7 +60,7 @@ class Proposals {
   void Expire(Now now, MembershipOutbox& out);
   // Asks the voters again, or begins the next attempt, when it is time.
   void Retry(Now now, MembershipOutbox& out);
-  Micros next_deadline(Micros at_most) const;
+  Instant next_deadline(Instant at_most) const;
   bool idle() const { return changes_.empty(); }
 
  private:
@@ -74,7 +74,7 @@ class Proposals {
     LayoutChange change;
     std::optional<Offer> offer;
     bool unasked = false;  // nobody waits for an answer
-    Micros since = {};     // when it was asked for
+    Instant since = {};    // when it was asked for
   };
 
   std::vector<NodeId> AskedUnanimously(const Layout& wanted) const;
@@ -94,7 +94,7 @@ class Proposals {
   Spreading& spreading_;
   std::deque<Pending> changes_;       // the first is being worked on
   std::optional<Proposer> proposer_;  // of the first change
-  Micros retry_at_;                   // when proposer_ asks again, or gives way to the next attempt
+  Instant retry_at_;                  // when proposer_ asks again, or gives way to the next attempt
   int refusals_ = 0;                  // in a row
   std::string unasked_said_;
 };

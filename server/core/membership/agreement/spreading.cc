@@ -8,13 +8,13 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kAskEpochAgain = Millis(25);
+constexpr Duration kAskEpochAgain = Millis(25);
 // A member that has just died is not suspected yet.
-constexpr Micros kSpreadPatience = Seconds(2);
+constexpr Duration kSpreadPatience = Seconds(2);
 
 }  // namespace
 
-void Spreading::Hold(const LayoutChange& asked, Micros since, absl::Status status) {
+void Spreading::Hold(const LayoutChange& asked, Instant since, absl::Status status) {
   Held& change = held_.emplace_back(Held{asked.ticket, std::move(status), known_.view(), asked.deadline});
   for (const NodeId node : ParticipantsOf(known_.view()->layout, known_.other())) {
     if (node != known_.self()) change.unaware.insert(node);
@@ -47,7 +47,7 @@ std::set<NodeId> Spreading::Tick(Now now, MembershipOutbox& out) {
   return to_ask;
 }
 
-Micros Spreading::next_deadline(Micros at_most) const {
+Instant Spreading::next_deadline(Instant at_most) const {
   for (const Held& change : held_) at_most = std::min({at_most, ask_at_, change.until.value_or(ask_at_)});
   return at_most;
 }

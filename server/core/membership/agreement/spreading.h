@@ -23,26 +23,26 @@ class Spreading {
   explicit Spreading(const Knowledge& known) : known_(known) {}
 
   // The newest layout holds the change, which was asked for at `since`.
-  void Hold(const LayoutChange& asked, Micros since, absl::Status status);
+  void Hold(const LayoutChange& asked, Instant since, absl::Status status);
   void HeardOfEpoch(NodeId from, uint64_t epoch);
   // Answers what has waited enough. Returns the members that are to be asked for their epoch now.
   [[nodiscard]] std::set<NodeId> Tick(Now now, MembershipOutbox& out);
-  Micros next_deadline(Micros at_most) const;
+  Instant next_deadline(Instant at_most) const;
 
  private:
   struct Held {
     uint64_t ticket = 0;
     absl::Status status;
     std::shared_ptr<const View> view;
-    Micros deadline;  // the caller's
+    Instant deadline;  // the caller's
     std::set<NodeId> unaware = {};
-    std::optional<Micros> until = {};
+    std::optional<Instant> until = {};
   };
 
   const Knowledge& known_;
   std::deque<Held> held_;
-  Micros ask_at_;
-  Micros pause_;  // after the next question
+  Instant ask_at_;
+  Duration pause_ = {};  // after the next question
 };
 
 }  // namespace gyre

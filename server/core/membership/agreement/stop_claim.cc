@@ -10,7 +10,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kRepeatStopQuestion = Millis(300);
+constexpr Duration kRepeatStopQuestion = Millis(300);
 
 ClusterFitness FitnessByAnswers(const Knowledge& known,
                                 const std::map<NodeId, control::StopAnswer>& answers) {
@@ -114,7 +114,7 @@ void StopClaim::Tick(Now now, MembershipOutbox& out) {
   if (holder_.empty()) return;
   left_ =
       left_ - std::min(now.steady - std::exchange(counted_at_, now.steady), FailureDetector::kPausedAfter);
-  if (left_ > Micros{}) return;
+  if (left_ > Duration()) return;
   ++expired_;
   out.warnings.push_back(
       "The stop that " + std::exchange(holder_, "") +
@@ -140,7 +140,7 @@ void StopClaim::Proceed(Now now, MembershipOutbox& out) {
   counted_at_ = now.steady;
   holder_ = request.holder;
   out.log.push_back("This node may stop: " + holder_ + " has claimed that for " +
-                    std::to_string(left_.value / 1'000'000) + " s.");
+                    std::to_string(left_ / Seconds(1)) + " s.");
   out.answers.push_back({request.ticket, absl::OkStatus(), known_.view()});
   attempt_.reset();
 }

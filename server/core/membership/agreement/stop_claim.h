@@ -25,10 +25,10 @@ namespace gyre {
 
 // An operator's request to claim this node's stop, or to release the claim.
 struct StopRequest {
-  static constexpr Micros kLastsMax = Seconds(2 * int64_t{3600});
+  static constexpr Duration kLastsMax = Seconds(2 * int64_t{3600});
   uint64_t ticket = 0;
   std::string holder = {};            // who asks; for a release, empty means whoever holds the claim
-  Micros lasts = {};                  // how long the claim holds if the node does not stop
+  Duration lasts = {};                // how long the claim holds if the node does not stop
   std::set<std::string> except = {};  // keyspaces that may lose their quorum
   bool replaces = false;              // it takes the claim from another holder
   bool releases = false;
@@ -42,7 +42,7 @@ struct Presence {
 
 class StopClaim {
  public:
-  static constexpr Micros kAnswerTimeout = Seconds(2);
+  static constexpr Duration kAnswerTimeout = Seconds(2);
 
   // `facts`: this node's current ones. `first_question`: must differ between the processes of a node.
   StopClaim(const Knowledge& known, ControlPost& post, const LocalMember& local, const NodeFactsValue& facts,
@@ -70,8 +70,8 @@ class StopClaim {
  private:
   struct Attempt {
     StopRequest request;
-    Micros deadline;
-    Micros ask_again_at = {};
+    Instant deadline;
+    Instant ask_again_at = {};
     std::map<NodeId, control::StopAnswer> answers = {};
     uint64_t newest_epoch = 0;  // of all answers
   };
@@ -91,8 +91,8 @@ class StopClaim {
   uint64_t question_;  // the number of the latest attempt
   std::optional<Attempt> attempt_;
   std::string holder_;
-  Micros left_;  // of the granted claim, at counted_at_
-  Micros counted_at_;
+  Duration left_ = {};  // of the granted claim, at counted_at_
+  Instant counted_at_;
   uint64_t expired_ = 0;
 };
 

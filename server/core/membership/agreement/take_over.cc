@@ -9,7 +9,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kTakeOverPatience = Seconds(5);  // and up to as long again, at random
+constexpr Duration kTakeOverPatience = Seconds(5);  // and up to as long again, at random
 
 }  // namespace
 
@@ -126,8 +126,9 @@ void TakeOver::Round(Now now, MembershipOutbox& out) {
   if (!under_way()) return;
   if (promised_->ballot.node == known_.self()) return AskKept(out);
   if (!propose_at_) {
-    propose_at_ = now.steady + kTakeOverPatience +
-                  Micros{static_cast<int64_t>(random_.Below(static_cast<uint64_t>(kTakeOverPatience.value)))};
+    propose_at_ =
+        now.steady + kTakeOverPatience +
+        Duration(static_cast<int64_t>(random_.Below(static_cast<uint64_t>(kTakeOverPatience.count()))));
   }
   if (now.steady >= *propose_at_) Begin(now, promised_->kept, /*above_round=*/0, out);
 }

@@ -67,7 +67,7 @@ class TakeOver {
   const Bootstrap& bootstrap_;
   std::optional<control::TakeOverProposal> promised_;  // the last one; durable
   std::map<NodeId, uint64_t> kept_epochs_;  // where this node collects promises: who gave one, and its epoch
-  std::optional<Micros> propose_at_;        // when it begins an attempt of its own
+  std::optional<Instant> propose_at_;       // when it begins an attempt of its own
   std::optional<LayoutChange> asked_;       // the operator's, until it is answered
 };
 

@@ -11,11 +11,11 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kTurn = Millis(500);  // that a node gives each living member with a lower id
+constexpr Duration kTurn = Millis(500);  // that a node gives each living member with a lower id
 constexpr size_t kTurnsMax = 20;
-constexpr Micros kDeadline = Seconds(4);
-constexpr Micros kHeardLately = Seconds(10);
-constexpr Micros kStandsStill = Seconds(5);
+constexpr Duration kDeadline = Seconds(4);
+constexpr Duration kHeardLately = Seconds(10);
+constexpr Duration kStandsStill = Seconds(5);
 
 }  // namespace
 
@@ -33,7 +33,7 @@ void Upkeep::Round(Now now, MembershipOutbox& out) {
     intent_ = Intent{what->index(), known_.epoch(), now.steady};
   }
   const auto turns = static_cast<int64_t>(std::min(RankAmongLiving(), kTurnsMax));
-  if (now.steady - intent_->since < Micros{kTurn.value * turns}) return;
+  if (now.steady - intent_->since < kTurn * turns) return;
   intent_->since = now.steady + kDeadline;  // then again
   proposals_.BeginUnasked(now, {.ticket = 0, .deadline = now.steady + kDeadline, .what = *std::move(what)},
                           out);
@@ -79,7 +79,7 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) {
     if (!known_.layouts().IsOutsider(id) || known_.layouts().GaveUp(id) ||
         Predates(feature::kServing, info.facts.version))
       continue;
-    const std::optional<Micros> heard = known_.book.last_heard(id);
+    const std::optional<Instant> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;
     if (info.facts.layout_epoch == 0) continue;  // It may yet form or join another cluster.
     // A new region takes a plan: its name may be a typing error.

@@ -29,7 +29,7 @@ class Upkeep {
   struct Intent {
     size_t kind = 0;  // of LayoutChange::What
     uint64_t epoch = 0;
-    Micros since;
+    Instant since;
   };
 
   std::optional<LayoutChange::What> Due(Now now);
@@ -43,7 +43,7 @@ class Upkeep {
   bool auto_join_;
   MachineGate machines_;
   std::optional<Intent> intent_;
-  std::optional<Micros> bound_since_;  // it would have committed itself to the newest layout since then
+  std::optional<Instant> bound_since_;  // it would have committed itself to the newest layout since then
 };
 
 }  // namespace gyre

@@ -11,10 +11,10 @@ namespace {
 // A node that promised to vote about an abort waits so long for the vote itself before it commits itself to
 // the newest layout. Without that a voter that is asked first could be bound by its vote while the others go
 // on, and neither side have its majority while some voter is away.
-constexpr Micros kAbortPromise = Seconds(2);
+constexpr Duration kAbortPromise = Seconds(2);
 // A node that lost its store takes no part in a unanimous round before this. By then whatever its last life
 // sent has arrived or is lost, and nodes that are no members have told it of any later layout.
-constexpr Micros kQuarantine = Seconds(5);
+constexpr Duration kQuarantine = Seconds(5);
 
 }  // namespace
 

@@ -68,11 +68,11 @@ class Votes {
   ControlPost& post_;
   const TakeOver& take_over_;
   const StoreCheck& store_;
-  AcceptorState acceptor_;                   // for the newest layout's successor
-  uint64_t round_ = 0;                       // the highest ballot round used or seen
-  std::optional<Micros> abort_promised_at_;  // an abort of the newest layout asked for this node's promise
-  std::optional<Abstention> abstention_;     // since its store was lost
-  std::set<NodeId> heard_voters_;            // that said in this life which layout they know
+  AcceptorState acceptor_;                    // for the newest layout's successor
+  uint64_t round_ = 0;                        // the highest ballot round used or seen
+  std::optional<Instant> abort_promised_at_;  // an abort of the newest layout asked for this node's promise
+  std::optional<Abstention> abstention_;      // since its store was lost
+  std::set<NodeId> heard_voters_;             // that said in this life which layout they know
 };
 
 }  // namespace gyre

@@ -22,7 +22,7 @@ bool IsNewer(const NodeInfoValue& a, const NodeInfoValue& b) {
 
 // Each node passes news on to 15 others. Then about one in a million has to wait for the regular turn.
 constexpr int kNewsRounds = 5;
-constexpr Micros kSilentAfter = Seconds(10);
+constexpr Duration kSilentAfter = Seconds(10);
 
 // All of a node's facts but the numbers that change with every write.
 auto StateOf(const NodeInfoValue& info) {
@@ -133,7 +133,7 @@ bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   return true;
 }
 
-void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, bool stale_counts) {
+void AddressBook::Merge(Instant now, const NodeInfoValue& info, bool forming, bool stale_counts) {
   if (!IsUsable(info) || info.id == self_) return;
   RememberVersion(info.id, info.facts.version);  // An old store has none for a member that is down.
   const auto known = nodes_.find(info.id);
@@ -179,14 +179,14 @@ void AddressBook::ForgetFacts(NodeId node) {
   facts = {.hints_for = std::move(facts.hints_for)};
 }
 
-void AddressBook::Beat(Micros now, const NodeFactsValue& facts) {
+void AddressBook::Beat(Instant now, const NodeFactsValue& facts) {
   NodeInfoValue& self = nodes_.at(self_);
   ++self.heartbeat;
   self.facts = facts;
   heard_[self_] = now;
 }
 
-std::optional<Micros> AddressBook::last_heard(NodeId node) const {
+std::optional<Instant> AddressBook::last_heard(NodeId node) const {
   const auto heard = heard_.find(node);
   return heard == heard_.end() ? std::nullopt : std::optional(heard->second);
 }
@@ -207,7 +207,7 @@ std::vector<NodeInfoValue> AddressBook::NextToTell(size_t count) {
   return told;
 }
 
-std::vector<NodeInfoValue> AddressBook::NextNews(Micros now, const Ring& members, size_t count) {
+std::vector<NodeInfoValue> AddressBook::NextNews(Instant now, const Ring& members, size_t count) {
   std::vector<NodeInfoValue> told;
   auto next = nodes_.upper_bound(news_told_);
   for (size_t looked_at = 0; looked_at < nodes_.size() && told.size() < count; ++looked_at, ++next) {
@@ -218,7 +218,7 @@ std::vector<NodeInfoValue> AddressBook::NextNews(Micros now, const Ring& members
       if (--news->second == 0) news_.erase(news);
       told.push_back(info);
     } else if (id != self_ && (Recovers(info.facts) || members.IndexOf(id) < 0)) {
-      const std::optional<Micros> heard = last_heard(id);
+      const std::optional<Instant> heard = last_heard(id);
       if (heard && now - *heard < kSilentAfter) told.push_back(info);
     }
   }

@@ -42,7 +42,7 @@ class AddressBook {
   // peer address belongs to one node only, to the one started last: else a node that was given a new data
   // directory would count twice. (Later that must not be: addresses may be swapped while a member is away.)
   // With `stale_counts`, the row counts and partitions that the book has stay.
-  void Merge(Micros now, const NodeInfoValue& info, bool forming, bool stale_counts = false);
+  void Merge(Instant now, const NodeInfoValue& info, bool forming, bool stale_counts = false);
 
   // As if it had never been heard of. REQUIRES: not this node.
   void Forget(NodeId node);
@@ -51,11 +51,11 @@ class AddressBook {
   void ForgetFacts(NodeId node);
 
   // This node's next heartbeat, with the facts of now.
-  void Beat(Micros now, const NodeFactsValue& facts);
+  void Beat(Instant now, const NodeFactsValue& facts);
 
   const NodeInfoValue& self() const { return nodes_.at(self_); }
   const std::map<NodeId, NodeInfoValue>& nodes() const { return nodes_; }
-  std::optional<Micros> last_heard(NodeId node) const;
+  std::optional<Instant> last_heard(NodeId node) const;
   // nullptr when the node is not known.
   const std::string* PeerAddressOf(NodeId node) const;
 
@@ -63,7 +63,7 @@ class AddressBook {
   std::vector<NodeInfoValue> NextToTell(size_t count);
   // Up to `count` others of which all nodes should hear soon: their state has just changed, they recover, or
   // they are not in `members`. To be called once for each round.
-  std::vector<NodeInfoValue> NextNews(Micros now, const Ring& members, size_t count);
+  std::vector<NodeInfoValue> NextNews(Instant now, const Ring& members, size_t count);
 
   // True once after something that a restarted node should remember has changed.
   bool TakeChanged();
@@ -77,7 +77,7 @@ class AddressBook {
 
   NodeId self_;
   std::map<NodeId, NodeInfoValue> nodes_;
-  std::map<NodeId, Micros> heard_;
+  std::map<NodeId, Instant> heard_;
   NodeId told_;                 // the last one that NextToTell gave
   NodeId news_told_;            // the same for NextNews
   std::map<NodeId, int> news_;  // in so many more rounds

@@ -17,7 +17,7 @@ bool IsNews(const control::Beat& said, const control::Beat& known) {
 
 }  // namespace
 
-void FailureDetector::Watch(Micros now, std::span<const Member> members) {
+void FailureDetector::Watch(Instant now, std::span<const Member> members) {
   assert(std::ranges::is_sorted(members, {}, &Member::id));
   std::vector<Watched> next;
   for (const Member& member : members) {
@@ -28,15 +28,15 @@ void FailureDetector::Watch(Micros now, std::span<const Member> members) {
   watched_ = std::move(next);
 }
 
-void FailureDetector::Heard(Micros now, const control::Beat& beat) {
+void FailureDetector::Heard(Instant now, const control::Beat& beat) {
   const Watched* const found = Find(beat.node);
   if (found == nullptr || !IsNews(beat, found->beat)) return;
   watched_[static_cast<size_t>(found - watched_.data())] = {beat, now};
 }
 
-FailureDetector::Round FailureDetector::NextRound(Micros now) {
-  const Micros since = round_at_ ? now - *round_at_ : Micros{};
-  assert(since >= Micros{});
+FailureDetector::Round FailureDetector::NextRound(Instant now) {
+  const Duration since = round_at_ ? now - *round_at_ : Duration();
+  assert(since >= Duration());
   round_at_ = now;
   const bool paused = since > kPausedAfter;
   std::vector<NodeId> trusted;
@@ -62,7 +62,7 @@ bool FailureDetector::Suspects(NodeId node) const {
   return watched != nullptr && watched->beat.suspect;
 }
 
-bool FailureDetector::HasHeardSince(NodeId node, Micros time) const {
+bool FailureDetector::HasHeardSince(NodeId node, Instant time) const {
   const Watched* const watched = Find(node);
   return watched != nullptr && !watched->beat.suspect && watched->beat.heartbeat > 0 &&
          watched->heard_at >= time;

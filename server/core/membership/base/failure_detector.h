@@ -26,33 +26,34 @@ namespace gyre {
 
 class FailureDetector {
  public:
-  static constexpr Micros kRound = Millis(200);
+  static constexpr Duration kRound = Millis(200);
   static constexpr int kFanout = 3;  // members that a round is told to
-  static constexpr Micros kSuspectAfter = Millis(3000);
-  static constexpr Micros kPausedAfter = Seconds(1);  // rounds further apart than this: this node was paused
+  static constexpr Duration kSuspectAfter = Millis(3000);
+  static constexpr Duration kPausedAfter =
+      Seconds(1);  // rounds further apart than this: this node was paused
 
   // `random_seed`: who is told when.
   FailureDetector(NodeId self, uint64_t random_seed) : self_(self), random_(random_seed ^ self.value) {}
 
   // Whom to watch: `members`, of which this node may be one. Those that are new have just been heard of.
   // REQUIRES: sorted by id.
-  void Watch(Micros now, std::span<const Member> members);
+  void Watch(Instant now, std::span<const Member> members);
 
   // What gossip says of a node. News are taken, anything else changes nothing.
-  void Heard(Micros now, const control::Beat& beat);
+  void Heard(Instant now, const control::Beat& beat);
 
   // One round; to be called every kRound.
   struct Round {
-    std::vector<NodeId> tell;      // kFanout at random of those that are trusted, and one of the suspects
-    std::optional<Micros> paused;  // for how long this node was. Then nobody is judged, and everybody who was
-                                   // trusted counts as just heard of.
+    std::vector<NodeId> tell;        // kFanout at random of those that are trusted, and one of the suspects
+    std::optional<Duration> paused;  // for how long this node was. Then nobody is judged, and everybody who
+                                     // was trusted counts as just heard of.
   };
-  Round NextRound(Micros now);
+  Round NextRound(Instant now);
 
   // False also for who is not watched.
   bool Suspects(NodeId node) const;
   // Whether it is a member of which a new heartbeat has arrived since then, perhaps through another node.
-  bool HasHeardSince(NodeId node, Micros time) const;
+  bool HasHeardSince(NodeId node, Instant time) const;
   // It is watched and trusted, and has run for less than five seconds.
   bool HasJustStarted(NodeId node) const;
   // Sorted by id.
@@ -63,7 +64,7 @@ class FailureDetector {
  private:
   struct Watched {
     control::Beat beat;  // the newest
-    Micros heard_at;     // when it came
+    Instant heard_at;    // when it came
   };
 
   const Watched* Find(NodeId node) const;
@@ -71,7 +72,7 @@ class FailureDetector {
   NodeId self_;
   SplitMix random_;
   std::vector<Watched> watched_;  // sorted by id; without this node
-  std::optional<Micros> round_at_;
+  std::optional<Instant> round_at_;
 };
 
 }  // namespace gyre

@@ -14,8 +14,8 @@ control::LayoutPush Knowledge::Push() const {
 
 bool Knowledge::IsVoter() const { return std::ranges::binary_search(view()->layout.voters, self()); }
 
-bool Knowledge::HasRunFor(Micros time) const {
-  return book.self().heartbeat >= static_cast<uint64_t>(time.value / FailureDetector::kRound.value);
+bool Knowledge::HasRunFor(Duration time) const {
+  return book.self().heartbeat >= static_cast<uint64_t>(time / FailureDetector::kRound);
 }
 
 }  // namespace gyre

@@ -33,7 +33,7 @@ struct Knowledge {
   // REQUIRES: view().
   bool IsVoter() const;
   // By this node's rounds of gossip, which come no faster than the clock.
-  bool HasRunFor(Micros time) const;
+  bool HasRunFor(Duration time) const;
 
   AddressBook book;
   FailureDetector detector;

@@ -10,7 +10,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kMinute = Seconds(60);
+constexpr Duration kMinute = Seconds(60);
 constexpr size_t kSaidMax = 1024;  // senders that the log may be told about in one minute
 
 }  // namespace

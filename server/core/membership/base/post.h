@@ -48,7 +48,7 @@ class ControlPost {
  private:
   const Knowledge& known_;
   std::deque<control::Body> to_self_;
-  absl::flat_hash_map<NodeId, Micros> said_at_;
+  absl::flat_hash_map<NodeId, Instant> said_at_;
 };
 
 }  // namespace gyre

@@ -9,15 +9,15 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kGreetEvery = Seconds(1);  // seeds, and all that are known while the cluster forms
-constexpr Micros kWantAgain = Millis(20);   // a peer that seems to know more
-constexpr size_t kKnownInRound = 64;        // what more nodes say of themselves is told in later rounds
-constexpr size_t kKnownBesideNews = 4;      // in a large cluster, with this node
-constexpr size_t kCountsInRound = 64;       // with more members times keyspaces, hellos are brief
-constexpr Micros kCountsEvery = Seconds(10);
+constexpr Duration kGreetEvery = Seconds(1);  // seeds, and all that are known while the cluster forms
+constexpr Duration kWantAgain = Millis(20);   // a peer that seems to know more
+constexpr size_t kKnownInRound = 64;          // what more nodes say of themselves is told in later rounds
+constexpr size_t kKnownBesideNews = 4;        // in a large cluster, with this node
+constexpr size_t kCountsInRound = 64;         // with more members times keyspaces, hellos are brief
+constexpr Duration kCountsEvery = Seconds(10);
 constexpr size_t kTellStepsAtOnce = 8;
 
-std::string InSeconds(Micros time) { return std::to_string(time.value / 1'000'000) + " s"; }
+std::string InSeconds(Duration time) { return std::to_string(time / Seconds(1)) + " s"; }
 
 void LeaveOutCounts(std::span<NodeInfoValue> nodes) {
   for (NodeInfoValue& info : nodes) {

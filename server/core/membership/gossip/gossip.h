@@ -43,7 +43,7 @@ class Gossip {
   void Round(Now now, bool answer_wanted, const std::string& stop_claimed_by, MembershipOutbox& out);
   // Each round does this, too.
   void PersistBookIfChanged(MembershipOutbox& out);
-  Micros next_round() const { return round_at_; }
+  Instant next_round() const { return round_at_; }
   // Says hello to the seeds that no known node answers for, once a second.
   void GreetSeeds(Now now, MembershipOutbox& out);
 
@@ -81,10 +81,10 @@ class Gossip {
   NodeFactsValue facts_;
   std::pair<uint64_t, bool> watched_;  // the epoch whose members are watched, and whether data moved then
   bool brief_ = false;                 // as in Hello
-  Micros counts_at_;                   // when a brief hello next carries the counts of others
-  Micros round_at_;
-  Micros greet_at_;
-  Micros wanted_at_;  // not before this a layout is asked for again
+  Instant counts_at_;                  // when a brief hello next carries the counts of others
+  Instant round_at_;
+  Instant greet_at_;
+  Instant wanted_at_;  // not before this a layout is asked for again
 };
 
 }  // namespace gyre

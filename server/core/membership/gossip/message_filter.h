@@ -26,7 +26,7 @@ class MessageFilter {
   bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
   // Whether this node seems to have taken the place of another cluster's node, by the greetings of the last
   // minute. That happens if a reinstalled seed forms a cluster before its members have reached it.
-  bool IsWantedElsewhere(Micros now) const { return wanted_until_ && now < *wanted_until_; }
+  bool IsWantedElsewhere(Instant now) const { return wanted_until_ && now < *wanted_until_; }
 
  private:
   bool AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out);
@@ -39,7 +39,7 @@ class MessageFilter {
   const TakeOver& take_over_;
   const Votes& votes_;
   LostSide& lost_side_;
-  std::optional<Micros> wanted_until_;
+  std::optional<Instant> wanted_until_;
 };
 
 }  // namespace gyre

@@ -8,8 +8,8 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kAddressExpiry = Seconds(60);
-constexpr Micros kTurnedBackPatience = Seconds(10);
+constexpr Duration kAddressExpiry = Seconds(60);
+constexpr Duration kTurnedBackPatience = Seconds(10);
 
 }  // namespace
 
@@ -108,7 +108,7 @@ void FormerMembers::ExpireAddresses(Now now) {
   std::vector<NodeId> silent;
   for (const auto& [id, info] : known_.book.nodes()) {
     if (id == known_.self() || !known_.layouts().IsFormerMember(id)) continue;
-    const std::optional<Micros> heard = known_.book.last_heard(id);
+    const std::optional<Instant> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kAddressExpiry) silent.push_back(id);
   }
   for (const NodeId node : silent) {
@@ -122,7 +122,7 @@ void FormerMembers::FindTurnedBack(Now now) {
   turned_back_.clear();
   for (const auto& [id, info] : known_.book.nodes()) {
     if (!info.facts.dropping || !known_.layouts().IsOutsider(id) || known_.layouts().GaveUp(id)) continue;
-    const std::optional<Micros> heard = known_.book.last_heard(id);
+    const std::optional<Instant> heard = known_.book.last_heard(id);
     if (heard && now.steady - *heard < kTurnedBackPatience) turned_back_.push_back(id);
   }
 }

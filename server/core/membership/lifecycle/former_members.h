@@ -31,7 +31,7 @@ namespace gyre {
 // minute of silence; otherwise the next layout would begin its wait again.
 class FormerMembers {
  public:
-  static constexpr Micros kPatience = Seconds(3600);
+  static constexpr Duration kPatience = Seconds(3600);
 
   // It removes former members from the address book of `known`.
   explicit FormerMembers(Knowledge& known) : known_(known) {}
@@ -55,7 +55,7 @@ class FormerMembers {
   enum class Stage : uint8_t { kAwaited, kHandedOver };
   struct Entry {
     Stage stage = Stage::kAwaited;
-    std::optional<Micros> heard_at;  // Unset from a restart until the first round.
+    std::optional<Instant> heard_at;  // Unset from a restart until the first round.
   };
 
   Entry* Remember(Now now, NodeId node);

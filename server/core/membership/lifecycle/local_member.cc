@@ -9,13 +9,13 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kConfirmAloneAfter = Seconds(5);
+constexpr Duration kConfirmAloneAfter = Seconds(5);
 // Only at first, because answers would double the gossip when many nodes start together.
-constexpr Micros kWantAnswersFor = Seconds(1);
+constexpr Duration kWantAnswersFor = Seconds(1);
 // A member with so many heartbeats has passed its own admission check.
 constexpr uint64_t kSettledHeartbeat =
-    static_cast<uint64_t>((kConfirmAloneAfter + Seconds(1)).value / FailureDetector::kRound.value);
-constexpr Micros kAnnounceFor = Seconds(5);
+    static_cast<uint64_t>((kConfirmAloneAfter + Seconds(1)) / FailureDetector::kRound);
+constexpr Duration kAnnounceFor = Seconds(5);
 
 constexpr char kMayHoldOnlyCopy[] =
     "Its data directory may hold the only copy of some writes. Once you no longer need it, remove it, "
@@ -118,8 +118,7 @@ void LocalMember::Tick(Now now, MembershipOutbox& out) {
   if (!confirm_at_) confirm_at_ = now.steady + kConfirmAloneAfter;
   if (now.steady < *confirm_at_) return;
   admission_ = Admission::kConfirmed;
-  out.log.push_back("No other member could be asked for " +
-                    std::to_string(kConfirmAloneAfter.value / 1'000'000) +
+  out.log.push_back("No other member could be asked for " + std::to_string(kConfirmAloneAfter / Seconds(1)) +
                     " s whether this node still belongs to the cluster: it answers clients all the same.");
 }
 

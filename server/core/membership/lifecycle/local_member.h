@@ -92,13 +92,13 @@ class LocalMember {
   const LostSide& lost_side_;
 
   Admission admission_ = Admission::kConfirmed;
-  std::optional<Micros> confirm_at_;  // When the node confirms itself, if no member has.
-  std::set<NodeId> agreeing_;         // The members that have reported this node's newest layout.
+  std::optional<Instant> confirm_at_;  // When the node confirms itself, if no member has.
+  std::set<NodeId> agreeing_;          // The members that have reported this node's newest layout.
   Twin twin_;
 
   Departure departure_ = Departure::kStaying;
   bool leaves_in_order_ = false;  // The node was confirmed when its removal began, and so missed no write.
-  Micros announce_until_;
+  Instant announce_until_;
   // These two are durable.
   bool handed_over_ = false;
   uint64_t refused_records_ = 0;  // The members refused so many records of the hand-over as too old.

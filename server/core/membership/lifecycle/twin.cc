@@ -3,7 +3,7 @@
 
 namespace gyre {
 
-bool Twin::Heard(Micros now, uint64_t generation, uint64_t heartbeat) {
+bool Twin::Heard(Instant now, uint64_t generation, uint64_t heartbeat) {
   const Beat beat = {generation, heartbeat};
   if (!newest_ || beat > *newest_) {
     newest_ = beat;

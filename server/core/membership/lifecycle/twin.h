@@ -18,12 +18,12 @@ namespace gyre {
 class Twin {
  public:
   // The heartbeat of a node that lives is news everywhere long before.
-  static constexpr Micros kGoneAfter = Seconds(5);
+  static constexpr Duration kGoneAfter = Seconds(5);
 
   // A peer knows this generation and heartbeat of this node, which themselves are later than its own. True
   // when no peer has said anything newer for kGoneAfter: then the twin has ended. That somebody has to say so
   // keeps a node that hears of nobody from concluding it.
-  bool Heard(Micros now, uint64_t generation, uint64_t heartbeat);
+  bool Heard(Instant now, uint64_t generation, uint64_t heartbeat);
 
   bool known() const { return newest_.has_value(); }
 
@@ -34,7 +34,7 @@ class Twin {
     auto operator<=>(const Beat&) const = default;
   };
   std::optional<Beat> newest_;
-  Micros rose_at_;
+  Instant rose_at_;
 };
 
 }  // namespace gyre

@@ -36,7 +36,7 @@ RangeComparison::RangeComparison(const Turn& turn, const Parts& parts, const Rep
 }
 
 void RangeComparison::Tick(const Turn& turn) {
-  const auto is_due = [&](std::optional<Micros> at) { return at && turn.now.steady >= *at; };
+  const auto is_due = [&](std::optional<Instant> at) { return at && turn.now.steady >= *at; };
   if (by_rows_ && IsHeldUpByDisk(turn)) return Abandon();
   if (is_due(suspects_.look_at())) {
     LookAgain(turn);
@@ -76,7 +76,7 @@ void RangeComparison::Continue(const Turn& turn) {
   AskRows(turn);
   if (!requests_.empty() || flow_.paused_until) return;
   if (flow_.refused) return LookLater(turn);
-  if (newer_.than != 0) return EndNewerFirst(turn);
+  if (!newer_.than.is_zero()) return EndNewerFirst(turn);
   assert(unconfirmed_.empty() && unequal_.empty() && large_.empty());  // The result covers the whole range.
   result_.equal = !moved_ && !result_.skipped;
   ended_ = true;
@@ -94,7 +94,7 @@ void RangeComparison::MaybeTakeNewerFirst() {
 }
 
 void RangeComparison::EndNewerFirst(const Turn& turn) {
-  newer_.than = 0;
+  newer_.than = Timestamp();
   by_rows_ = false;
   unequal_ = UnequalLeaves(task_.range);
   frontier_.assign(newer_.leaves.begin(), newer_.leaves.end());

@@ -73,7 +73,7 @@ class RangeComparison {
   bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row);
   // Whether `node` must wait with its own comparison of rows, because of this one.
   bool Excludes(const Turn& turn, NodeId node) const;
-  Micros next_deadline() const {
+  Instant next_deadline() const {
     return *Earlier(flow_.probe_at, suspects_.look_at().value_or(flow_.paused_until.value_or(check_at_)));
   }
 
@@ -83,8 +83,8 @@ class RangeComparison {
   const RepairResult* result() const { return ended_ ? &result_ : nullptr; }
 
  private:
-  static constexpr Micros kTimeout = RangeSurvey::kPatience;
-  static constexpr Micros kDiskPause = Millis(50);
+  static constexpr Duration kTimeout = RangeSurvey::kPatience;
+  static constexpr Duration kDiskPause = Millis(50);
   // A few answers with dirty hashes come from unreadable leaves. More mean that a node still recounts.
   static constexpr int kDirtyAnswersMax = 32;
   // Requests in flight. One about blocks may read 32 MiB, so those are few.
@@ -115,11 +115,11 @@ class RangeComparison {
     KeySpans differed = {};
     // For kRows: the rows whose hashes were sent, and the stable cut under which they were read.
     std::vector<Row> rows = {};
-    uint64_t cut = 0;
+    Timestamp cut;
     std::string covered_to = {};  // The exclusive end of those rows, and later of the answer.
     size_t bytes = 0;             // The size of those rows or of the answer's, whichever is larger.
     size_t unconfirmed = 0;
-    Micros sent_at = {};
+    Instant sent_at = {};
   };
   // A row that was sent to the peer or to this node itself, and is not confirmed yet.
   struct SentRow {
@@ -131,16 +131,16 @@ class RangeComparison {
   // How many requests about blocks and rows may be in flight.
   struct Flow {
     size_t window = kRowRequestsFirst;
-    size_t request_bytes = 0;            // About the largest of the last requests.
-    size_t leaf_bytes = 0;               // The same, for each unequal leaf or block in them.
-    std::optional<Micros> paused_until;  // Set while a disk is behind.
-    std::optional<Micros> probe_at;      // Set while requests to another region are in flight.
-    bool refused = false;                // The peer compares rows with another node.
-    bool was_refused = false;            // It did, and no rows were compared since.
+    size_t request_bytes = 0;             // About the largest of the last requests.
+    size_t leaf_bytes = 0;                // The same, for each unequal leaf or block in them.
+    std::optional<Instant> paused_until;  // Set while a disk is behind.
+    std::optional<Instant> probe_at;      // Set while requests to another region are in flight.
+    bool refused = false;                 // The peer compares rows with another node.
+    bool was_refused = false;             // It did, and no rows were compared since.
   };
   struct NewerFirst {
     std::vector<peer::Slice> leaves;  // Not empty once the pass over newer rows has begun.
-    uint64_t than = 0;                // Set while that pass is under way.
+    Timestamp than;                   // Set while that pass is under way.
   };
 
   // comparison.cc
@@ -173,7 +173,7 @@ class RangeComparison {
   void AskRows(const Turn& turn);
   size_t LeavesAllowed(const Turn& turn) const;
   void SkipUnreadable(const Turn& turn, OpId op, NodeId reader, absl::StatusCode code);
-  void TakeRow(const Turn& turn, OpId request, const CutRecord& own, const Row& row, uint64_t cut);
+  void TakeRow(const Turn& turn, OpId request, const CutRecord& own, const Row& row, Timestamp cut);
   void SendRow(const Turn& turn, OpId request, const std::string& row_key, const CutRecord& record);
   void Store(const Turn& turn, SentRow sent, peer::StoreRow row);
   void EndPage(const Turn& turn, OpId op);
@@ -201,8 +201,8 @@ class RangeComparison {
   std::map<OpId, Request> requests_;
   absl::flat_hash_map<OpId, SentRow> unconfirmed_;
   Flow flow_;
-  Micros progress_at_;  // The time of the last request or answer.
-  Micros check_at_;     // From then on it checks whether its requests are lost.
+  Instant progress_at_;  // The time of the last request or answer.
+  Instant check_at_;     // From then on it checks whether its requests are lost.
 };
 
 }  // namespace gyre

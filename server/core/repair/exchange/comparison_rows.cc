@@ -42,7 +42,7 @@ std::string KeyBefore(const std::string& begin) {
 // As many requests as may be in flight. Large leaves are finished before more are looked at: what is
 // repaired stays so, and what was only found is forgotten when the comparison fails.
 void RangeComparison::AskRows(const Turn& turn) {
-  const size_t most = newer_.than != 0 ? kNewerRequestsMax : kRowRequestsMax;
+  const size_t most = !newer_.than.is_zero() ? kNewerRequestsMax : kRowRequestsMax;
   const size_t window = std::min(flow_.window, quick_ ? kRowRequestsFirst : most);
   while (!flow_.refused && !flow_.paused_until && requests_.size() < window) {
     if (!unequal_.next_is_block()) {
@@ -84,7 +84,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
   if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op, turn.self, page.code);
   if (quick_ && (!page.complete || moved_bytes_ > kQuickBytesMax)) return GiveUpAsTooLarge();
   const UnequalLeaves::Span& span = request->span;
-  const bool too_many = !page.complete && newer_.than == 0;
+  const bool too_many = !page.complete && newer_.than.is_zero();
   if (too_many && span.leaves.size() > 1) {  // one of them may hold a partition
     unequal_.PutBackSingly(span);
     return Close(turn, op);
@@ -96,7 +96,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
   request->covered_to = page.complete ? span.keys.end : page.rows.back().row_key + '\0';
   request->rows = LastingRows(turn, parts_.replica, std::move(page.rows));
   // Rows that no layout gives this node any more say nothing of what they lack.
-  request->cut = task_.give_only ? 0 : page.cut;
+  request->cut = task_.give_only ? Timestamp() : page.cut;
   peer::CompareRows asked = {.after = KeyBefore(span.keys.begin),
                              .end = request->covered_to,
                              .give_only = task_.give_only,
@@ -104,7 +104,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
                              .quick = quick_};
   for (const Row& row : request->rows) {
     // Of two rows that differ, the newer is sent. So with a counter of 0, the peer always sends its own.
-    const uint64_t newest = only_takes_ ? 0 : NewestCounter(*row.record);
+    const Timestamp newest = only_takes_ ? Timestamp() : NewestCounter(*row.record);
     asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), newest});
   }
   if (quick_ && HashBytes(asked.rows) > kQuickPageBytesMax) return GiveUpAsTooLarge();
@@ -136,7 +136,7 @@ void RangeComparison::RowsReply(const Turn& turn, NodeId from, OpId op, const pe
   if (reply.covered_to <= after + '\0' || reply.covered_to > request->covered_to) return Abandon();
   const std::vector<Row> rows = std::exchange(request->rows, {});
   // Rows outside this node's complete ranges may be the last copies, so the peer is to take their old values.
-  const uint64_t cut = std::max(request->cut, parts_.replica.cuts().vouched);
+  const Timestamp cut = std::max(request->cut, parts_.replica.cuts().vouched);
   auto row = rows.begin();
   for (const std::string& wanted : reply.wanted) {
     row = std::find_if(row, rows.end(), [&](const Row& r) { return r.row_key == wanted; });
@@ -184,7 +184,7 @@ void RangeComparison::SkipUnreadable(const Turn& turn, OpId op, NodeId reader, a
 
 // This node takes a row of the peer as any replica takes one, and the peer what the merge holds beyond it.
 void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& own, const Row& row,
-                              uint64_t cut) {
+                              Timestamp cut) {
   RowKeyParts parts;
   ParseRowKey(row.row_key, parts);
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
@@ -204,7 +204,7 @@ void RangeComparison::TakeRow(const Turn& turn, OpId request, const CutRecord& o
         {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
   if (only_takes_) return;
   // This node may hold an older row that it has not read. It must not claim, under its cut, to hold none.
-  if (newer_.than != 0 && own.record == nullptr) return;
+  if (!newer_.than.is_zero() && own.record == nullptr) return;
   if (merged->verdict == Intake::kDisputed || SameRecord(merged->row, row.record)) return;
   // A row that this node still fetches has just been checked against the peer's cut.
   const bool checked = merged->taken() && !parts_.replica.state().IsComplete(row.row_key);

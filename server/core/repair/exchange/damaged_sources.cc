@@ -26,7 +26,8 @@ void DamagedSources::FillPastDamage(const Replica& replica, const std::set<Repai
     if (!std::ranges::binary_search(unread_.Damaged(key.range), key.peer)) {
       // Two nodes that refill refuse each other's old rows, so they may differ until the damaged one has
       // rebuilt.
-      const bool refills_too = replica.cuts().forgotten > 0 && replica.watermarks().CutOfPeer(key.peer) == 0;
+      const bool refills_too =
+          !replica.cuts().forgotten.is_zero() && replica.watermarks().CutOfPeer(key.peer) == Timestamp();
       goes_on = goes_on || !refills_too;
     } else if (unread_.Covered(key.range)) {
       filled.insert(key);

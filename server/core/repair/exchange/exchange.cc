@@ -61,7 +61,7 @@ void Exchange::Tick(const Turn& turn) {
   NoticeEnds(turn);
 }
 
-std::optional<Micros> Exchange::next_deadline() const {
+std::optional<Instant> Exchange::next_deadline() const {
   return Earlier(Earlier(rounds_.survey_deadline(), quick_.next_deadline()),
                  comparison_ ? comparison_->next_deadline() : rounds_.next_round_at());
 }

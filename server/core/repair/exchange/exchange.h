@@ -37,7 +37,7 @@ class Exchange final : public BackgroundJob {
   void Tick(const Turn& turn) override;
   // The part of Tick that answers operators whose time is up.
   void EndWaits(const Turn& turn) { operators_.Expire(turn); }
-  std::optional<Micros> next_deadline() const override;
+  std::optional<Instant> next_deadline() const override;
 
   // The answers to this node's requests.
   void SumsRead(const Turn& turn, gyre::SumsRead read);
@@ -82,9 +82,9 @@ class Exchange final : public BackgroundJob {
   RefillProgress& refill() { return refill_; }
 
   // All members have confirmed `cut`: a round that begins now and succeeds proves an exchange for it.
-  void Confirmed(uint64_t cut) { rounds_.Confirmed(cut); }
+  void Confirmed(Timestamp cut) { rounds_.Confirmed(cut); }
   // The highest cut for which this node has exchanged with all replicas above it.
-  uint64_t exchanged() const { return rounds_.exchanged(); }
+  Timestamp exchanged() const { return rounds_.exchanged(); }
 
   const ExchangeCounters& counters() const { return counters_; }
   // Pairs of range and peer that the last comparison did not find equal, or that were never compared.

@@ -95,7 +95,7 @@ void OperatorRequests::PartEnded(OpId id, bool ok) {
 }
 
 void OperatorRequests::Expire(const Turn& turn) {
-  const auto ends = [&](const std::optional<Ticket>& ticket, Micros deadline, const char* advice) {
+  const auto ends = [&](const std::optional<Ticket>& ticket, Instant deadline, const char* advice) {
     if (!ticket || turn.now.steady < deadline) return false;
     AnswerOperator(
         turn, ticket,

@@ -39,7 +39,7 @@ class OperatorRequests {
 
   struct ForRound {
     Ticket ticket;
-    Micros deadline;
+    Instant deadline;
     int rounds_begun = 0;
   };
   struct ForRange {

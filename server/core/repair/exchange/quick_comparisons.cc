@@ -68,8 +68,8 @@ void QuickComparisons::Clear() {
   of_round_ = 0;
 }
 
-std::optional<Micros> QuickComparisons::next_deadline() const {
-  std::optional<Micros> next;
+std::optional<Instant> QuickComparisons::next_deadline() const {
+  std::optional<Instant> next;
   for (const Run& run : runs_) next = Earlier(next, run.comparison.next_deadline());
   return next;
 }

@@ -50,7 +50,7 @@ class QuickComparisons {
 
   bool empty() const { return runs_.empty() && waiting_.empty(); }
   bool works_for_round() const { return of_round_ > 0; }
-  std::optional<Micros> next_deadline() const;
+  std::optional<Instant> next_deadline() const;
 
  private:
   struct Run {

@@ -42,7 +42,7 @@ class RefillProgress {
   std::optional<KeySpans> TakeFullRanges() { return std::exchange(full_ranges_, std::nullopt); }
 
  private:
-  static constexpr Micros kLayoutArrives = Seconds(3);
+  static constexpr Duration kLayoutArrives = Seconds(3);
 
   KeySpans FullRanges(const Turn& turn, ReplicaRangesCache& ranges) const;
   bool IsFullInGroup(const Turn& turn, const KeyspaceSpec& keyspace, const ReplicaRange& range) const;
@@ -52,7 +52,7 @@ class RefillProgress {
   std::set<RepairTask::Key> filled_;          // Found equal since the refill began, or wholly exchanged.
   std::set<RepairTask::Key> filled_by_full_;  // Of those: by these layouts, with a peer that did not refill.
   std::optional<KeySpans> full_ranges_;
-  std::optional<Micros> first_round_ended_at_;
+  std::optional<Instant> first_round_ended_at_;
   bool complete_ = false;
 };
 

@@ -67,8 +67,8 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   for (const Row& row : reply.rows) counters_.CountRecord(row.record);
   // A and B both refill, and B refuses A's old rows until A has compared with the full replica C. B asks
   // again without a pause. As A's partner, it would keep A from that very comparison.
-  const bool both_refill =
-      replica_.refilling() && replica_.cuts().highest > 0 && replica_.watermarks().CutOfPeer(from) == 0;
+  const bool both_refill = replica_.refilling() && !replica_.cuts().highest.is_zero() &&
+                           replica_.watermarks().CutOfPeer(from) == Timestamp();
   if (asked.quick || both_refill) return turn.Send(from, op, std::move(reply));
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
   if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());

@@ -19,7 +19,7 @@ bool HasBusyLeaves(const Turn& turn, uint32_t id) {
 }  // namespace
 
 void RepairRounds::Wake(const Turn& turn) {
-  const Micros soon = turn.now.steady + kSoon;
+  const Instant soon = turn.now.steady + kSoon;
   round_at_ = soon_ && !running_ ? std::min(round_at_, soon) : soon;
   soon_ = true;
 }
@@ -75,7 +75,7 @@ bool RepairRounds::BeginIfDue(const Turn& turn, OpSequence& ids) {
   }
   running_ = true;
   soon_ = false;
-  proves_ = !refill_.complete() || turn.layouts.cut_rests() ? 0 : confirmed_;
+  proves_ = !refill_.complete() || turn.layouts.cut_rests() ? Timestamp() : confirmed_;
   const std::vector<RepairTask> tasks = Shared(turn);
   SetShared(tasks);
   refill_.RoundBegun(shared_);
@@ -87,7 +87,7 @@ bool RepairRounds::BeginIfDue(const Turn& turn, OpSequence& ids) {
                         .whole = {task.keyspace, task.range.begin, task.range.end},
                         .descends = !ExpectsDifferences(task)});
     } else {
-      proves_ = 0;  // it is not compared, and stays as it was found last
+      proves_ = Timestamp();  // it is not compared, and stays as it was found last
     }
   }
   survey_.emplace(turn, std::move(ranges), ids);
@@ -98,7 +98,7 @@ bool RepairRounds::EndSurveyIfDone() {
   if (!survey_ || !survey_->done()) return false;
   for (RangeSurvey::Range& range : survey_->TakeRanges()) {
     const RepairTask::Key key = TaskOf(range).key();
-    if (range.peer_fills) proves_ = 0;
+    if (range.peer_fills) proves_ = Timestamp();
     if (range.failed) {
       NoteFailed(key);
     } else if (range.unequal.empty()) {
@@ -142,7 +142,7 @@ void RepairRounds::Compared(const Turn& turn, const RepairTask& task, const Repa
   assert(compares());
   const RepairTask::Key key = task.key();
   if (result.abandoned) return NoteFailed(key);
-  if (!result.confirmed || result.withheld) proves_ = 0;
+  if (!result.confirmed || result.withheld) proves_ = Timestamp();
   const bool differed_before = !compared_.insert(key).second && unequal_.contains(key);
   refill_.Compared(key, result, differed_before);
   if (result.equal) {
@@ -157,7 +157,7 @@ void RepairRounds::Compared(const Turn& turn, const RepairTask& task, const Repa
 }
 
 void RepairRounds::NoteFailed(const RepairTask::Key& key) {
-  proves_ = 0;
+  proves_ = Timestamp();
   unequal_.insert(key);
 }
 
@@ -168,13 +168,13 @@ void RepairRounds::End(const Turn& turn, bool again_soon) {
   refill_.RoundEnded(turn, shared_, ranges_);
   soon_ = soon_ || again_soon;
   // One hot key may call for round after round, and each sends the hashes of all ranges.
-  const Micros rest = std::min(kRoundEvery, Millis(static_cast<int64_t>(shared_.size()) / 2));
-  const Micros usual = refill_.complete() ? kRoundEvery : kFillEvery;
+  const Duration rest = std::min(kRoundEvery, Millis(static_cast<int64_t>(shared_.size()) / 2));
+  const Duration usual = refill_.complete() ? kRoundEvery : kFillEvery;
   round_at_ = turn.now.steady + std::max(rest, soon_ ? kSoon : usual);
 }
 
 bool RepairRounds::LayoutsChanged(const Turn& turn) {
-  proves_ = exchanged_ = 0;
+  proves_ = exchanged_ = Timestamp();
   left_.clear();
   survey_.reset();
   if (!std::exchange(running_, false)) return false;

@@ -34,10 +34,10 @@ class RepairRounds {
   void Wake(const Turn& turn);
   // Begins a round if one is due, and returns whether it has. `ids` must outlive this.
   bool BeginIfDue(const Turn& turn, OpSequence& ids);
-  std::optional<Micros> next_round_at() const { return running_ ? std::nullopt : std::optional(round_at_); }
+  std::optional<Instant> next_round_at() const { return running_ ? std::nullopt : std::optional(round_at_); }
   // nullptr unless a survey is under way.
   RangeSurvey* survey() { return survey_ ? &*survey_ : nullptr; }
-  std::optional<Micros> survey_deadline() const { return survey_ ? survey_->next_deadline() : std::nullopt; }
+  std::optional<Instant> survey_deadline() const { return survey_ ? survey_->next_deadline() : std::nullopt; }
   // Takes the survey's results if it is done, and returns whether it was.
   bool EndSurveyIfDone();
 
@@ -65,15 +65,15 @@ class RepairRounds {
   }
 
   // Exchange describes these four.
-  void Confirmed(uint64_t cut) { confirmed_ = cut; }
-  uint64_t exchanged() const { return exchanged_; }
+  void Confirmed(Timestamp cut) { confirmed_ = cut; }
+  Timestamp exchanged() const { return exchanged_; }
   size_t unequal() const { return unequal_.size(); }
   bool busy() const { return running_ || soon_; }
 
  private:
-  static constexpr Micros kRoundEvery = Seconds(10);
-  static constexpr Micros kFillEvery = Seconds(1);
-  static constexpr Micros kSoon = Millis(200);
+  static constexpr Duration kRoundEvery = Seconds(10);
+  static constexpr Duration kFillEvery = Seconds(1);
+  static constexpr Duration kSoon = Millis(200);
 
   void SetShared(const std::vector<RepairTask>& tasks);
   bool StaysInRegion(const Turn& turn, const std::vector<RepairTask>& tasks);
@@ -84,14 +84,14 @@ class RepairRounds {
   bool running_ = false;
   bool soon_ = true;
   bool streamed_to_ = false;
-  Micros round_at_;
+  Instant round_at_;
   int rounds_in_region_ = 0;  // in a row
   std::optional<RangeSurvey> survey_;
   std::deque<RangeSurvey::Range> left_;  // The survey has not found these equal.
 
-  uint64_t confirmed_ = 0;
-  uint64_t proves_ = 0;  // The cut that this round proves. Its first failure sets it to 0.
-  uint64_t exchanged_ = 0;
+  Timestamp confirmed_;
+  Timestamp proves_;  // The cut that this round proves. Its first failure sets it to 0.
+  Timestamp exchanged_;
 
   std::set<RepairTask::Key> shared_;  // The next two are subsets of it.
   std::set<RepairTask::Key> compared_;

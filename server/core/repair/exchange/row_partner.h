@@ -38,12 +38,12 @@ class RowPartner {
   }
 
  private:
-  static constexpr Micros kRowsArrive = Millis(500);
+  static constexpr Duration kRowsArrive = Millis(500);
 
   NodeId partner_;
-  Micros until_;
+  Instant until_;
   std::string awaited_;  // a row key
-  Micros asked_at_;
+  Instant asked_at_;
 };
 
 }  // namespace gyre

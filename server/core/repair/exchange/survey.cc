@@ -138,8 +138,8 @@ void RangeSurvey::Tick(const Turn& turn) {
   for (const NodeId node : silent) PeerLost(turn, node);
 }
 
-std::optional<Micros> RangeSurvey::next_deadline() const {
-  std::optional<Micros> next = look_at_;
+std::optional<Instant> RangeSurvey::next_deadline() const {
+  std::optional<Instant> next = look_at_;
   for (const auto& [op, question] : questions_) next = Earlier(next, question.check_at);
   return next;
 }

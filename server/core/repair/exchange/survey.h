@@ -27,8 +27,8 @@ inline bool YieldsToHints(const Turn& turn, NodeId node, const peer::CompareSums
 class RangeSurvey {
  public:
   // A write in flight makes a leaf differ for a moment. It has arrived after so long.
-  static constexpr Micros kSecondLook = Millis(500);
-  static constexpr Micros kPatience = Seconds(5);  // Then it checks whether the request is lost.
+  static constexpr Duration kSecondLook = Millis(500);
+  static constexpr Duration kPatience = Seconds(5);  // Then it checks whether the request is lost.
 
   struct Range {
     NodeId peer;
@@ -51,7 +51,7 @@ class RangeSurvey {
   void SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply);
   void PeerLost(const Turn& turn, NodeId node);
   void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const;
+  std::optional<Instant> next_deadline() const;
 
   bool done() const { return questions_.empty() && !look_at_; }
   // In the order in which they were given. REQUIRES: done.
@@ -71,8 +71,8 @@ class RangeSurvey {
   struct Question {
     NodeId peer;
     std::vector<Part> parts;
-    Micros asked_at;
-    Micros check_at;
+    Instant asked_at;
+    Instant check_at;
     bool sent = false;  // before that, this node's own sums are being read
   };
 
@@ -88,7 +88,7 @@ class RangeSurvey {
   std::map<NodeId, std::deque<Part>> waiting_;
   std::map<OpId, Question> questions_;
   std::vector<Part> suspects_;  // leaves that differed once
-  std::optional<Micros> look_at_;
+  std::optional<Instant> look_at_;
   bool looks_again_ = false;
 };
 

@@ -26,7 +26,7 @@ class SuspectLeaves {
   const std::vector<peer::Slice>& leaves() const { return leaves_; }
   bool looked_twice() const { return looks_ > 0; }
   // Set while the comparison waits for the next look.
-  std::optional<Micros> look_at() const { return look_at_; }
+  std::optional<Instant> look_at() const { return look_at_; }
   // Ends that wait.
   std::vector<peer::Slice> Take() {
     look_at_.reset();
@@ -34,12 +34,12 @@ class SuspectLeaves {
   }
 
   // These two begin a wait, or return false if there have been too many.
-  bool LookLater(Micros now) {
+  bool LookLater(Instant now) {
     if (++looks_ > looks_max_) return false;
     look_at_ = now + RangeSurvey::kSecondLook;
     return true;
   }
-  bool GlanceLater(Micros now) {
+  bool GlanceLater(Instant now) {
     if (std::exchange(leaves_at_last_glance_, leaves_.size()) != leaves_.size())
       glances_allowed_ = std::min(glances_ + kVainGlancesMax, kGlancesMax);
     glances_ += glance_cost_;
@@ -50,12 +50,12 @@ class SuspectLeaves {
 
  private:
   static constexpr int kLooksMax = 10;  // Further looks happen while a node compares rows with another peer.
-  static constexpr Micros kGlance = Millis(10);
+  static constexpr Duration kGlance = Millis(10);
   static constexpr int kVainGlancesMax = 32;  // So many in a row may clear no leaf.
   static constexpr int kGlancesMax = 256;
 
   std::vector<peer::Slice> leaves_;
-  std::optional<Micros> look_at_;
+  std::optional<Instant> look_at_;
   const int looks_max_;
   const int glance_cost_;
   int looks_;

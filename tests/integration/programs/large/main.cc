@@ -76,7 +76,7 @@ class LargeCluster : public v1::Admin::Service {
       for (uint32_t i = 0; i < replies.size(); ++i) {
         replies[i] = {.result = {bad && i % 10 == 0 ? absl::UnavailableError("") : absl::OkStatus()},
                       .operation = i % 4 == 0 ? Operation::kPut : Operation::kGet,
-                      .arrived = now.steady - Micros{int64_t{i} * i / (bad ? 2 : 20)},
+                      .arrived = now.steady - Duration(int64_t{i} * i / (bad ? 2 : 20)),
                       .keyspace = 1 + i % kKeyspaces};
       }
       meter_.Note(replies, now.steady);

@@ -9,10 +9,10 @@ namespace {
 
 struct HeadroomTest : testing::Test {
   Headroom headroom;
-  Micros now;
+  Instant now;
 
   // One window with 1,000 calls, of which `slow` take 20 ms and the others `usual`.
-  void Live(bool bulk, int slow, Micros usual = Millis(2)) {
+  void Live(bool bulk, int slow, Duration usual = Millis(2)) {
     for (int call = 0; call < 1000; ++call) headroom.CallEnded(call < slow ? Millis(20) : usual);
     if (bulk) headroom.Spent(headroom.rate() / 4);
     now = now + Headroom::kWindow;
@@ -51,7 +51,7 @@ TEST_F(HeadroomTest, CallsThatDoNotEndAreNotTakenForNoCalls) {
 }
 
 TEST_F(HeadroomTest, ANodeThatCoordinatesNothingGoesByItsPartsInCalls) {
-  const auto serve = [&](bool bulk, Micros took) {
+  const auto serve = [&](bool bulk, Duration took) {
     headroom.PartEnded(took);
     if (bulk) headroom.Spent(headroom.rate() / 4);
     headroom.Tick(now = now + Headroom::kWindow, /*calls_wait=*/false);
@@ -90,7 +90,8 @@ TEST_F(HeadroomTest, ChanceAloneDoesNotHoldARebalanceAtTheLowestRate) {
   std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): a test is repeatable
   // The load has grown: calls take up to 8.25 ms, whatever the rate. 0.7 % lie above the bucket of their p99.
   for (int window = 0; window < 200; ++window) {
-    for (int call = 0; call < 250; ++call) headroom.CallEnded({static_cast<int64_t>(random() % 8250)});
+    for (int call = 0; call < 250; ++call)
+      headroom.CallEnded(Duration(static_cast<int64_t>(random() % 8250)));
     if (window >= 100) headroom.Spent(headroom.rate() / 4);
     headroom.Tick(now = now + Headroom::kWindow, /*calls_wait=*/true);
   }

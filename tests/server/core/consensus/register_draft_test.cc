@@ -31,7 +31,7 @@ struct RegisterDraftTest : testing::Test {
   }
   // A round of its own, a millisecond later.
   WriteOutcome Do(RegisterCommand command) {
-    const uint64_t ballot = CounterOfMillis(++now_ms);
+    const Timestamp ballot = Timestamp::FromMillis(++now_ms);
     RegisterDraft draft(*DecodeRegister(row), {ballot, now_ms, now_ms - 1000, 500});
     const WriteOutcome outcome = draft.Write(command);
     state = draft.Finish();
@@ -123,7 +123,7 @@ TEST_F(RegisterDraftTest, ACollectedRowMayHaveKnownARetry) {
   RegisterCommand put = Put("a");
   put.expires_ms = now_ms + 1000;
   Do(put);
-  EXPECT_EQ(MillisOfCounter(CollectibleFrom(*row)), put.stamp_ms + Register::kRememberedMs);
+  EXPECT_EQ(CollectibleFrom(*row).millis(), put.stamp_ms + Register::kRememberedMs);
   now_ms = put.stamp_ms + Register::kRememberedMs + 999;
   row = nullptr;
   EXPECT_EQ(Do(Retry(put)).kind, kForgotten);
@@ -142,7 +142,8 @@ TEST_F(RegisterDraftTest, ARowAtRestIs41BytesLargerThanOneOfSiblings) {
   now_ms += Register::kRememberedMs;
   Do(Put(std::string(100, 'v')));
   Record siblings;
-  ApplyPut(siblings, {.dot = {{1, 1}, CounterOfMillis(now_ms)}, .write_id = {1, 1}, .value = state.value},
+  ApplyPut(siblings,
+           {.dot = {{1, 1}, Timestamp::FromMillis(now_ms)}, .write_id = {1, 1}, .value = state.value},
            nullptr);
   EXPECT_EQ(row->size() - EncodeRecord(siblings).size(), 41U);
 }

@@ -13,7 +13,7 @@ struct Voter : TurnOfA {
       : replica({}, headroom, ActorClock(kA.value, std::nullopt), {}, {refilling, {}, {}}),
         right(replica, std::move(stored)) {
     layouts.view = ThreeNodes({{.name = "locks", .n = 3, .conflict = ConflictRule::kLinearizable}});
-    replica.watermarks().OnFloorLearned();
+    replica.watermarks().OnWriteBoundLearned();
   }
 
   std::string RowKeyAt(uint64_t token) const { return RowKeyFloor(view->Keyspace("locks")->id, token); }
@@ -41,14 +41,14 @@ TEST(VotingRight, ReturnsRangeByRangeAndThenOnlyOnceItIsSaved) {
   EXPECT_EQ(now(), std::pair(kAbstaining, std::string("-----")));
   voter.CatchUpInLowTokens();
   EXPECT_EQ(now(), std::pair(kInSomeRanges, std::string("vs---")));
-  voter.right.OnCaughtUp(voter.turn, 77);
+  voter.right.OnCaughtUp(voter.turn, Timestamp(77));
   EXPECT_EQ(now(), std::pair(kSaving, std::string("vs-s-")));
   voter.EndSave(/*ok=*/false);
   EXPECT_EQ(now(), std::pair(kSaving, std::string("vs-s-")));
   voter.right.RetryFailedSave(voter.turn);
   voter.EndSave(/*ok=*/true);
   EXPECT_EQ(now(), std::pair(kVoting, std::string("vsvse")));
-  EXPECT_EQ(voter.right.durable(), (VoterState{.reach = 77}));
+  EXPECT_EQ(voter.right.durable(), (VoterState{.reach = Timestamp(77)}));
 }
 
 TEST(VotingRight, IsNotUsedBeforeTheConfirmedTimestampsAreKnown) {
@@ -61,18 +61,18 @@ TEST(VotingRight, IsNotUsedDuringARefill) {
   Voter voter({}, /*refilling=*/true);
   voter.CatchUpInLowTokens();
   EXPECT_EQ(voter.Rights(), "-s---");
-  voter.right.OnCaughtUp(voter.turn, 0);
+  voter.right.OnCaughtUp(voter.turn, Timestamp());
   EXPECT_EQ(voter.right.state(), VotingRight::State::kVoting);
   EXPECT_EQ(voter.Rights(), "-s-s-");
 }
 
 TEST(VotingRight, IsLostAtOnceIfAMemberKnowsAReachThatThisStoreNeverHad) {
-  Voter voter({.reach = 50});
-  EXPECT_FALSE(voter.right.OnReachHeard(voter.turn, kB, {.of_you = 50}));
+  Voter voter({.reach = Timestamp(50)});
+  EXPECT_FALSE(voter.right.OnReachHeard(voter.turn, kB, {.of_you = Timestamp(50)}));
   EXPECT_EQ(voter.Rights(), "vsvse");
-  EXPECT_TRUE(voter.right.OnReachHeard(voter.turn, kB, {.of_you = 51}));
+  EXPECT_TRUE(voter.right.OnReachHeard(voter.turn, kB, {.of_you = Timestamp(51)}));
   EXPECT_EQ(voter.Rights(), "-----");
-  voter.right.OnCaughtUp(voter.turn, 51);
+  voter.right.OnCaughtUp(voter.turn, Timestamp(51));
   EXPECT_EQ(voter.right.state(), VotingRight::State::kSaving);
 }
 

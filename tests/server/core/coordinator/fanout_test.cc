@@ -33,7 +33,7 @@ TEST_F(FanoutTest, OfOthersAllThatIsAskedInAMomentAsksTheSameAndEachHasItsMoment
   for (int moment = 0; moment < 200; ++moment) {
     std::vector<NodeId> others;
     for (const int64_t millis : {0, 9}) {
-      const Turn at{{.steady = Millis(10 * moment + millis), .wall_ms = 1},
+      const Turn at{{.steady = Instant(Millis(10 * moment + millis)), .wall_ms = 1},
                     kA,
                     layouts,
                     up,
@@ -84,13 +84,13 @@ TEST_F(FanoutTest, AHedgeAsksOneMoreUntilNoneIsLeft) {
 }
 
 TEST_F(FanoutTest, WhoIsOvertakenByAHedgeIsAskedLastForASecond) {
-  const auto second_at = [&](Micros when) {
+  const auto second_at = [&](Instant when) {
     const Turn at{{.steady = when, .wall_ms = 1}, kA, layouts, up, out, laggards, links, conditions};
     Fanout fanout = Of(2);
     fanout.Start(at, Ask());
     return Take().at(1);
   };
-  const Micros begin = turn.now.steady;
+  const Instant begin = turn.now.steady;
   const NodeId slow = second_at(begin);
   const NodeId other = slow == kB ? kC : kB;
   const auto hedged = [&](NodeId answers) {
@@ -102,7 +102,7 @@ TEST_F(FanoutTest, WhoIsOvertakenByAHedgeIsAskedLastForASecond) {
     fanout.Yes(turn, fanout.Awaited(answers));
   };
   hedged(other);
-  for (Micros when = begin; when < begin + Laggards::kFor; when = when + Millis(10)) {
+  for (Instant when = begin; when < begin + Laggards::kFor; when = when + Millis(10)) {
     EXPECT_EQ(second_at(when), other);
   }
   int moments = 0;  // of its own, that it has again

@@ -27,9 +27,9 @@ TEST_F(GatherTest, MergesWhatReplicasSaid) {
   ASSERT_EQ(out.sends.size(), 2u);
   EXPECT_EQ(out.sends[0].message.op, kOp);
   EXPECT_EQ(std::get<peer::FetchRow>(out.sends[0].message.body).row_key, "row");
-  const RecordBytes old = Encoded(RecordOf("old", kA, 1));
-  Record both = RecordOf("old", kA, 1);
-  ApplyPut(both, {.dot = {{kB.value, 1}, 2}, .value = "new"}, nullptr);
+  const RecordBytes old = Encoded(RecordOf("old", kA, Timestamp(1)));
+  Record both = RecordOf("old", kA, Timestamp(1));
+  ApplyPut(both, {.dot = {{kB.value, 1}, Timestamp(2)}, .value = "new"}, nullptr);
   const RecordBytes young = Encoded(both);
   EXPECT_EQ(Answer(gather, kA, old), Verdict::kPending);
   EXPECT_EQ(Answer(gather, kB, young), Verdict::kMet);
@@ -48,7 +48,7 @@ TEST_F(GatherTest, NoRowAnywhereIsNotARow) {
 
 TEST_F(GatherTest, WhoHasNoRowIsOwedOne) {
   Gather gather = Of(2);
-  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  const RecordBytes record = Encoded(RecordOf("v", kA, Timestamp(1)));
   Answer(gather, kA, nullptr);
   Answer(gather, kB, record);
   EXPECT_EQ(gather.Merged(kRule)->record, record);
@@ -60,7 +60,7 @@ TEST_F(GatherTest, AnErrorIsNotAnAnswer) {
   Asked();
   EXPECT_EQ(gather.Answer(turn, kOp, kB, {.code = absl::StatusCode::kDataLoss}), Verdict::kPending);
   EXPECT_EQ(Asked(), Nodes{kC});
-  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  const RecordBytes record = Encoded(RecordOf("v", kA, Timestamp(1)));
   Answer(gather, kA, record);
   EXPECT_EQ(Answer(gather, kC, record), Verdict::kMet);
   EXPECT_EQ(gather.Stale(record), Nodes{}) << "who could not read is not told what to hold";
@@ -68,7 +68,7 @@ TEST_F(GatherTest, AnErrorIsNotAnAnswer) {
 
 TEST_F(GatherTest, AnswersCountOnceAndOnlyOfWhoWasAsked) {
   Gather gather = Of(2);
-  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  const RecordBytes record = Encoded(RecordOf("v", kA, Timestamp(1)));
   EXPECT_EQ(Answer(gather, kC, record), Verdict::kPending);
   EXPECT_EQ(Answer(gather, kA, nullptr), Verdict::kPending);
   EXPECT_EQ(Answer(gather, kA, record), Verdict::kPending);
@@ -78,7 +78,7 @@ TEST_F(GatherTest, AnswersCountOnceAndOnlyOfWhoWasAsked) {
 TEST_F(GatherTest, ALateAnswerStillCountsTowardTheRepair) {
   Gather gather = Of(1);
   gather.AskNext(turn, kOp);
-  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  const RecordBytes record = Encoded(RecordOf("v", kA, Timestamp(1)));
   EXPECT_EQ(Answer(gather, kA, nullptr), Verdict::kMet);
   EXPECT_TRUE(gather.fanout().waiting());
   EXPECT_EQ(Answer(gather, kB, record), Verdict::kMet);
@@ -88,9 +88,9 @@ TEST_F(GatherTest, ALateAnswerStillCountsTowardTheRepair) {
 TEST_F(GatherTest, AnAnswerIsCommonOnlyWhileAllAreEqual) {
   Gather gather = Of(3);
   EXPECT_EQ(gather.CommonAnswer(), nullptr);
-  const RecordBytes record = Encoded(RecordOf("v", kA, 1));
+  const RecordBytes record = Encoded(RecordOf("v", kA, Timestamp(1)));
   Answer(gather, kA, record);
-  Answer(gather, kB, Encoded(RecordOf("v", kA, 1)));
+  Answer(gather, kB, Encoded(RecordOf("v", kA, Timestamp(1))));
   ASSERT_NE(gather.CommonAnswer(), nullptr);
   EXPECT_EQ(*gather.CommonAnswer()->record, *record);
   Answer(gather, kC, nullptr);
@@ -99,7 +99,7 @@ TEST_F(GatherTest, AnAnswerIsCommonOnlyWhileAllAreEqual) {
 
 TEST_F(GatherTest, BytesThatAreNoRecordAreAnError) {
   Gather gather = Of(2);
-  Answer(gather, kA, Encoded(RecordOf("v", kA, 1)));
+  Answer(gather, kA, Encoded(RecordOf("v", kA, Timestamp(1))));
   Answer(gather, kB, std::make_shared<const std::string>("rubbish"));
   EXPECT_EQ(gather.Merged(kRule).status().code(), absl::StatusCode::kDataLoss);
 }

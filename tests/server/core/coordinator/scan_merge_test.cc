@@ -11,7 +11,7 @@ namespace {
 struct ScanMergeTest : testing::Test, TurnOfA {
   ScanMerge merge{SetOf(*view, 3), 2, {.after = "a", .end = "z", .rows_max = 10, .bytes_max = 1000}};
   ScanMergeTest() { merge.Start(turn, kOp); }
-  static Row RowOf(const std::string& key, const std::string& value, NodeId node, uint64_t counter) {
+  static Row RowOf(const std::string& key, const std::string& value, NodeId node, Timestamp counter) {
     return {key, Encoded(RecordOf(value, node, counter))};
   }
   Verdict Answer(NodeId from, std::vector<Row> rows, bool complete) {
@@ -26,8 +26,10 @@ struct ScanMergeTest : testing::Test, TurnOfA {
 
 TEST_F(ScanMergeTest, AllPagesWholeIsAllOfTheRange) {
   EXPECT_EQ(Asked(), (std::vector<NodeId>{kA, kB}));
-  EXPECT_EQ(Answer(kA, {RowOf("b", "1", kA, 1), RowOf("d", "1", kA, 2)}, true), Verdict::kPending);
-  EXPECT_EQ(Answer(kB, {RowOf("c", "1", kB, 1), RowOf("d", "2", kB, 2)}, true), Verdict::kMet);
+  EXPECT_EQ(Answer(kA, {RowOf("b", "1", kA, Timestamp(1)), RowOf("d", "1", kA, Timestamp(2))}, true),
+            Verdict::kPending);
+  EXPECT_EQ(Answer(kB, {RowOf("c", "1", kB, Timestamp(1)), RowOf("d", "2", kB, Timestamp(2))}, true),
+            Verdict::kMet);
   const ScanMerge::Merged merged = *merge.Take(ConflictRule::kSiblings);
   EXPECT_EQ(Keys(merged.rows), "bcd");
   EXPECT_EQ(merged.covered_to, "");
@@ -35,8 +37,8 @@ TEST_F(ScanMergeTest, AllPagesWholeIsAllOfTheRange) {
 }
 
 TEST_F(ScanMergeTest, GoesOnlyAsFarAsTheSlowest) {
-  Answer(kA, {RowOf("b", "1", kA, 1), RowOf("d", "1", kA, 2)}, true);
-  Answer(kB, {RowOf("b", "1", kA, 1), RowOf("c", "1", kA, 3)}, false);
+  Answer(kA, {RowOf("b", "1", kA, Timestamp(1)), RowOf("d", "1", kA, Timestamp(2))}, true);
+  Answer(kB, {RowOf("b", "1", kA, Timestamp(1)), RowOf("c", "1", kA, Timestamp(3))}, false);
   const ScanMerge::Merged merged = *merge.Take(ConflictRule::kSiblings);
   EXPECT_EQ(Keys(merged.rows), "bc") << "of d not all is known";
   EXPECT_EQ(merged.covered_to, "c");
@@ -59,14 +61,15 @@ TEST_F(ScanMergeTest, AnErrorOrAPageWithoutProgressIsMadeUpForByAnother) {
 
 TEST_F(ScanMergeTest, RowsThatWereNotAskedForAreMadeUpForByAnother) {
   Asked();
-  EXPECT_EQ(Answer(kA, {RowOf("a", "1", kA, 1)}, false), Verdict::kPending);
+  EXPECT_EQ(Answer(kA, {RowOf("a", "1", kA, Timestamp(1))}, false), Verdict::kPending);
   EXPECT_EQ(Asked(), std::vector<NodeId>{kC});
-  EXPECT_EQ(Answer(kB, {RowOf("b", "1", kA, 1), RowOf("z", "1", kA, 1)}, true), Verdict::kLost);
+  EXPECT_EQ(Answer(kB, {RowOf("b", "1", kA, Timestamp(1)), RowOf("z", "1", kA, Timestamp(1))}, true),
+            Verdict::kLost);
 }
 
 TEST_F(ScanMergeTest, BytesThatAreNoRecordAreAnError) {
   Answer(kA, {{"b", std::make_shared<const std::string>("rubbish")}}, true);
-  Answer(kB, {RowOf("b", "1", kA, 1)}, true);
+  Answer(kB, {RowOf("b", "1", kA, Timestamp(1))}, true);
   EXPECT_EQ(merge.Take(ConflictRule::kSiblings).status().code(), absl::StatusCode::kDataLoss);
 }
 

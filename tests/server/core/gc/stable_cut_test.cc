@@ -6,7 +6,7 @@
 namespace gyre {
 namespace {
 
-constexpr uint64_t kNow = CounterOfMillis(kWallMs);
+constexpr Timestamp kNow = Timestamp::FromMillis(kWallMs);
 
 struct StableCutTest : NodeTest {
   OpId said = 0;
@@ -20,8 +20,8 @@ struct StableCutTest : NodeTest {
     Say(kB, report, wall_ms);
     Say(kC, report, wall_ms);
   }
-  void Run(Micros time) {
-    for (Micros end = now.steady + time; now.steady < end;) {
+  void Run(Duration time) {
+    for (Instant end = now.steady + time; now.steady < end;) {
       now.steady = now.steady + Millis(100);
       now.wall_ms += 100;
       Tick();
@@ -30,14 +30,14 @@ struct StableCutTest : NodeTest {
   }
   const Cuts& Held() const { return node->replica().cuts(); }
   // A holds `cut`, as all others do.
-  void Hold(uint64_t cut) {
+  void Hold(Timestamp cut) {
     cuts = {.confirmed = cut, .cut = cut};
     Restart(std::nullopt);
     BothSay({.ready = cut, .confirmed = cut, .exchanged = cut, .cut = cut, .gc_watermark = cut});
     Run(Seconds(2));
     ASSERT_EQ(Held().gc_watermark, cut);
   }
-  RecordBytes Tombstone(NodeId by, uint64_t counter) {
+  RecordBytes Tombstone(NodeId by, Timestamp counter) {
     Record record;
     record.seen.Add({{by.value, 1}, counter});
     return Encoded(record);
@@ -53,7 +53,7 @@ struct StableCutTest : NodeTest {
 };
 
 TEST_F(StableCutTest, ItConfirmsWhatAllAreReadyForAndTellsItWhenItIsDurable) {
-  const uint64_t ready = kNow - CounterOfMillis(5000);
+  const Timestamp ready(kNow.bits() - Timestamp::FromMillis(5000).bits());
   BothSay({.ready = ready});
   for (int i = 0; i < 20; ++i) {
     now.steady = now.steady + Millis(100);
@@ -62,7 +62,7 @@ TEST_F(StableCutTest, ItConfirmsWhatAllAreReadyForAndTellsItWhenItIsDurable) {
   }
   EXPECT_EQ(Held().confirmed, ready);
   EXPECT_EQ(out.cuts->confirmed, ready);
-  EXPECT_EQ(cut_said.confirmed, 0u);
+  EXPECT_EQ(cut_said.confirmed, Timestamp());
   Commit();
   Run(Seconds(1));
   EXPECT_EQ(cut_said.confirmed, ready);
@@ -70,14 +70,14 @@ TEST_F(StableCutTest, ItConfirmsWhatAllAreReadyForAndTellsItWhenItIsDurable) {
 
 TEST_F(StableCutTest, ItIsNotReadyForItsOwnPresent) {
   Run(Seconds(2));
-  EXPECT_LE(cut_said.ready, CounterOfMillis(now.wall_ms - limits.drift_ms));
-  EXPECT_GT(cut_said.ready, 0u);
+  EXPECT_LE(cut_said.ready, Timestamp::FromMillis(now.wall_ms - limits.drift_ms));
+  EXPECT_GT(cut_said.ready, Timestamp());
 }
 
 TEST_F(StableCutTest, AMemberThatHasSaidNothingHoldsItBack) {
   Say(kB, {.ready = kNow});
   Run(Seconds(3));
-  EXPECT_EQ(Held().confirmed, 0u);
+  EXPECT_EQ(Held().confirmed, Timestamp());
   ASSERT_EQ(node->gc_blockers().size(), 1u);
   EXPECT_EQ(node->gc_blockers()[0].node, kC);
 }
@@ -101,11 +101,11 @@ TEST_F(StableCutTest, OnlyWrongClocksAndAbortedJoinsAreNotRoutine) {
     EXPECT_TRUE(found->why.starts_with(why)) << found->why;
   };
   Say(kB, {.ready = kNow});
-  Say(kC, {.confirmed = kNow - CounterOfMillis(600'000)});
+  Say(kC, {.confirmed = Timestamp::FromMillis(kNow.millis() - 600'000)});
   expect_blocker(kC, Kind::kRoutine, "it has started after a long stop");
   Say(kC, {.ready = kNow}, kWallMs - 600'000);
   expect_blocker(kC, Kind::kClockBehind, "its clock is behind");
-  Say(kC, {.confirmed = kNow + CounterOfMillis(600'000)});
+  Say(kC, {.confirmed = kNow.PlusMillis(600'000)});
   expect_blocker(kC, Kind::kCutInFuture, "it has confirmed a time in the future");
   Layouts layouts = node->layouts();
   layouts.turned_back = {NodeId{9}};
@@ -120,7 +120,7 @@ TEST_F(StableCutTest, ItRestsWhileSomebodyWhoHasLeftMayHaveWhatNobodyElseHas) {
   Step(NewLayouts{layouts});
   BothSay({.ready = kNow});
   Run(Seconds(3));
-  EXPECT_EQ(Held().confirmed, 0u);
+  EXPECT_EQ(Held().confirmed, Timestamp());
   ASSERT_EQ(node->gc_blockers().size(), 1u);
   EXPECT_EQ(node->gc_blockers()[0].node, NodeId{9});
   layouts.leaving.clear();
@@ -134,7 +134,7 @@ TEST_F(StableCutTest, AnOperationThatBeganBeforeIsAwaited) {
   Call(PutCall{.key = "k", .value = "v"}, Seconds(3));  // nobody confirms it
   Sent();
   Run(Seconds(2));
-  EXPECT_EQ(Held().confirmed, 0u);
+  EXPECT_EQ(Held().confirmed, Timestamp());
   Run(Seconds(3));
   EXPECT_EQ(Held().confirmed, kNow);
 }
@@ -146,17 +146,17 @@ TEST_F(StableCutTest, AnOperationThatBeganWhenItWasAlreadyReadyIsAwaitedToo) {
   Call(PutCall{.key = "k", .value = "v"}, Seconds(3));  // nobody confirms it
   BothSay({.ready = kNow});
   Run(Seconds(2));
-  EXPECT_EQ(Held().confirmed, 0u);
+  EXPECT_EQ(Held().confirmed, Timestamp());
   Run(Seconds(3));
   EXPECT_EQ(Held().confirmed, kNow);
 }
 
 // The lease shows that it has just run, but that was with the same clock.
 TEST_F(StableCutTest, AStartFarAfterItsLastCutGivesItsClockTimeToBeCorrected) {
-  cuts = {.confirmed = kNow - CounterOfMillis(3'600'000)};
+  cuts = {.confirmed = Timestamp::FromMillis(kNow.millis() - 3'600'000)};
   Restart(ActorState{.leased_counter = kNow});
   Run(Seconds(34));
-  EXPECT_EQ(cut_said.ready, 0u);
+  EXPECT_EQ(cut_said.ready, Timestamp());
   Run(Seconds(4));
   EXPECT_GT(cut_said.ready, kNow);
 }
@@ -176,8 +176,10 @@ TEST_F(StableCutTest, AHintWithDataHoldsItBackAndAMarkerDoesNot) {
             absl::StatusCode::kOk);
   Run(Seconds(2));
   EXPECT_EQ(Held().confirmed, kNow);
-  BothSay({.ready = kNow + 5});
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow + 9)), .hint_for = kC}),
+  BothSay({.ready = Timestamp(kNow.bits() + 5)});
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"),
+                   .record = Encoded(RecordOf("v", kB, Timestamp(kNow.bits() + 9))),
+                   .hint_for = kC}),
             absl::StatusCode::kOk);
   Run(Seconds(2));
   EXPECT_EQ(Held().confirmed, kNow);
@@ -189,15 +191,16 @@ TEST_F(StableCutTest, AfterItsPromiseItTakesNoHintThatHoldsAnythingBelow) {
   ASSERT_EQ(Held().confirmed, kNow);
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow)), .hint_for = kC}),
             absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow + 1)), .hint_for = kC}),
-            absl::StatusCode::kOk);
+  EXPECT_EQ(
+      Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow.Next())), .hint_for = kC}),
+      absl::StatusCode::kOk);
   // As a replica from a replica it takes it.
   EXPECT_EQ(Store({.row_key = RowKeyOf("j"), .record = Encoded(RecordOf("v", kB, kNow))}),
             absl::StatusCode::kOk);
 }
 
 TEST_F(StableCutTest, AfterItsPromiseItMintsAboveIt) {
-  cuts = {.confirmed = kNow + CounterOfMillis(100), .cut = 0};
+  cuts = {.confirmed = kNow.PlusMillis(100), .cut = Timestamp()};
   Restart(std::nullopt);
   Put({.key = "k", .value = "v"});
   EXPECT_GT(OnDisk("k").seen.Max(), cuts.confirmed);
@@ -207,91 +210,103 @@ TEST_F(StableCutTest, WhatAllHaveExchangedItHoldsOnceThatIsDurable) {
   BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow});
   Run(Seconds(2));
   ASSERT_EQ(Held().confirmed, kNow);
-  EXPECT_EQ(Held().cut, 0u);  // this node has not compared since
-  EXPECT_EQ(Held().gc_watermark, 0u);
-  EXPECT_EQ(cut_said.exchanged, 0u);
+  EXPECT_EQ(Held().cut, Timestamp());  // this node has not compared since
+  EXPECT_EQ(Held().gc_watermark, Timestamp());
+  EXPECT_EQ(cut_said.exchanged, Timestamp());
 }
 
 TEST_F(StableCutTest, ARecordEntirelyBelowItThatWasReadUnderALowerOneIsNoNews) {
-  Hold(1000);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("old", kB, 900)), .cut = 999}),
+  Hold(Timestamp(1000));
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"),
+                   .record = Encoded(RecordOf("old", kB, Timestamp(900))),
+                   .cut = Timestamp(999)}),
             absl::StatusCode::kOutOfRange);
   EXPECT_TRUE(OnDisk("k").empty());
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("live", kB, 900)), .cut = 1000}),
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"),
+                   .record = Encoded(RecordOf("live", kB, Timestamp(900))),
+                   .cut = Timestamp(1000)}),
             absl::StatusCode::kOk);
   EXPECT_EQ(OnDisk("k").versions.size(), 1u);
 }
 
 // Stored without the old value, its version vector would delete that value on the other replicas.
 TEST_F(StableCutTest, ALateRecordWithAnOldSiblingIsRefusedAsAWhole) {
-  Hold(1000);
-  Record late = RecordOf("old", kB, 900);
-  ApplyPut(late, {.dot = {{kC.value, 1}, 2000}, .value = "new"}, std::make_unique<CausalContext>().get());
+  Hold(Timestamp(1000));
+  Record late = RecordOf("old", kB, Timestamp(900));
+  ApplyPut(late, {.dot = {{kC.value, 1}, Timestamp(2000)}, .value = "new"},
+           std::make_unique<CausalContext>().get());
   ASSERT_EQ(late.versions.size(), 2u);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = 0}),
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = Timestamp()}),
             absl::StatusCode::kOutOfRange);
   EXPECT_TRUE(OnDisk("k").empty());
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = 1000}), absl::StatusCode::kOk);
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = Timestamp(1000)}),
+            absl::StatusCode::kOk);
   EXPECT_EQ(OnDisk("k"), late);
   EXPECT_EQ(node->replica().rows_healed(), 1u);
 }
 
 TEST_F(StableCutTest, AFullReplicaKeepsWhatAPeerWithAHigherCutLacks) {
-  const Record milk = RecordOf("milk", kB, 900);
+  const Record milk = RecordOf("milk", kB, Timestamp(900));
   disk[RowKeyOf("k")] = Encoded(milk);
-  Hold(1000);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = EmptyRecord(), .cut = 2000}), absl::StatusCode::kOk);
+  Hold(Timestamp(1000));
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = EmptyRecord(), .cut = Timestamp(2000)}),
+            absl::StatusCode::kOk);
   EXPECT_EQ(OnDisk("k"), milk);
   EXPECT_EQ(node->replica().rows_healed(), 0u);
 }
 
 TEST_F(StableCutTest, WhatAllHoldIsCollectedAtEveryMerge) {
-  Hold(1000);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Tombstone(kB, 900), .cut = 1000}),
-            absl::StatusCode::kOk);
+  Hold(Timestamp(1000));
+  EXPECT_EQ(
+      Store({.row_key = RowKeyOf("k"), .record = Tombstone(kB, Timestamp(900)), .cut = Timestamp(1000)}),
+      absl::StatusCode::kOk);
   EXPECT_EQ(disk[RowKeyOf("k")], nullptr);
 }
 
 TEST_F(StableCutTest, AnOwnDotBelowItDoesNotEndTheActor) {
-  Hold(1000);
+  Hold(Timestamp(1000));
   const Actor self = node->replica().clock().actor();
   Record own;
-  own.seen.Add({self, 900});
-  Store({.row_key = RowKeyOf("k"), .record = Encoded(own), .cut = 1000});
+  own.seen.Add({self, Timestamp(900)});
+  Store({.row_key = RowKeyOf("k"), .record = Encoded(own), .cut = Timestamp(1000)});
   EXPECT_FALSE(node->replica().clock().retire_pending());
 }
 
 TEST_F(StableCutTest, AFillingNodeHoldsNoneAndSaysSo) {
   filling = true;
-  cuts = {.confirmed = 400, .cut = 400};  // it did
+  cuts = {.confirmed = Timestamp(400), .cut = Timestamp(400)};  // it did
   Restart(std::nullopt);
-  BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow, .gc_watermark = 500});
+  BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow, .gc_watermark = Timestamp(500)});
   Run(Seconds(2));
   EXPECT_TRUE(cut_said.incomplete);
-  EXPECT_EQ(cut_said.cut, 0u);
-  EXPECT_EQ(node->replica().row_cuts().ForRead(""), 0u);
+  EXPECT_EQ(cut_said.cut, Timestamp());
+  EXPECT_EQ(node->replica().row_cuts().ForRead(""), Timestamp());
   EXPECT_EQ(Held().full, kNow);
   // What was known to all others before is no news to it either.
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("old", kB, 900)), .cut = 0}),
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"),
+                   .record = Encoded(RecordOf("old", kB, Timestamp(900))),
+                   .cut = Timestamp()}),
             absl::StatusCode::kOutOfRange);
 }
 
 TEST_F(StableCutTest, NewsThatWasOvertakenIsNone) {
-  Say(kB, {.ready = 7});
-  Step(FromPeer{kB, {1}, {said, peer::Heartbeat{.cuts = {.ready = 3}}}});
-  Say(kC, {.ready = 9});
+  Say(kB, {.ready = Timestamp(7)});
+  Step(FromPeer{kB, {1}, {said, peer::Heartbeat{.cuts = {.ready = Timestamp(3)}}}});
+  Say(kC, {.ready = Timestamp(9)});
   Run(Seconds(2));
-  EXPECT_EQ(Held().confirmed, 7u);
+  EXPECT_EQ(Held().confirmed, Timestamp(7));
 }
 
 TEST_F(StableCutTest, NothingIsCollectedByACutFromTheFuture) {
-  BothSay({.ready = kNow, .cut = CounterOfMillis(kWallMs * 2), .gc_watermark = CounterOfMillis(kWallMs * 2)});
+  BothSay({.ready = kNow,
+           .cut = Timestamp::FromMillis(kWallMs * 2),
+           .gc_watermark = Timestamp::FromMillis(kWallMs * 2)});
   Run(Seconds(2));
-  EXPECT_EQ(Held().gc_watermark, 0u);
+  EXPECT_EQ(Held().gc_watermark, Timestamp());
 }
 
 TEST_F(StableCutTest, ANodeWhoseClockWentBackMintsAboveWhatOthersHaveConfirmed) {
-  const uint64_t confirmed = kNow + CounterOfMillis(60'000);
+  const Timestamp confirmed(kNow.bits() + Timestamp::FromMillis(60'000).bits());
   BothSay({.ready = confirmed, .confirmed = confirmed});
   Call(kPut);
   Commit();  // the second actor
@@ -307,7 +322,7 @@ TEST_F(StableCutTest, ANodeThatLostItsStoreMintsNothingBeforeItHasHeardWhatWasPr
   Say(kB, {.incomplete = true});
   Commit();
   EXPECT_TRUE(OnDisk("k").empty());
-  const uint64_t confirmed = kNow + CounterOfMillis(60'000);
+  const Timestamp confirmed(kNow.bits() + Timestamp::FromMillis(60'000).bits());
   Say(kC, {.ready = confirmed, .confirmed = confirmed});
   Commit();
   Commit();
@@ -316,11 +331,11 @@ TEST_F(StableCutTest, ANodeThatLostItsStoreMintsNothingBeforeItHasHeardWhatWasPr
 
 // A has heard of the cut 2000 during a refill, and has restarted before it took that cut.
 TEST_F(StableCutTest, OnlyACutFromAfterItsRefillShowsThatANodeIsAnOlderCopy) {
-  for (const uint64_t all : {2000U, 2001U}) {
-    cuts = {.cut = 1000, .all = 1000, .excused = 2000};
+  for (const Timestamp all : {Timestamp(2000), Timestamp(2001)}) {
+    cuts = {.cut = Timestamp(1000), .all = Timestamp(1000), .excused = Timestamp(2000)};
     Restart(std::nullopt);
     Say(kB, {.cut = all, .gc_watermark = all});
-    EXPECT_EQ(node->steps().older_copy, all > 2000) << all;
+    EXPECT_EQ(node->steps().older_copy, all > Timestamp(2000)) << all.bits();
   }
 }
 
@@ -338,16 +353,16 @@ TEST_F(StableCutTest, WhatAMemberSaidIsForgottenWithItsLink) {
   Step(PeerDown{kC});
   Step(PeerUp{kC});
   Run(Seconds(2));
-  EXPECT_EQ(Held().confirmed, 0u);
+  EXPECT_EQ(Held().confirmed, Timestamp());
   Say(kC, {.ready = kNow});
   Run(Seconds(2));
   EXPECT_EQ(Held().confirmed, kNow);
 }
 
 TEST_F(StableCutTest, ANodeWhoseClockIsOffHandsItsWritesOn) {
-  BothSay({.ready = 1}, kWallMs - 60'000);
+  BothSay({.ready = Timestamp(1)}, kWallMs - 60'000);
   Run(Seconds(2));
-  BothSay({.ready = 1}, now.wall_ms - 60'000);  // Without a heartbeat, they would count as silent.
+  BothSay({.ready = Timestamp(1)}, now.wall_ms - 60'000);  // Without a heartbeat, they would count as silent.
   EXPECT_TRUE(node->cluster_clock().is_off());
   Call(PutCall{.key = "k", .value = "v"});
   ASSERT_EQ(sent.size(), 1u);

@@ -14,7 +14,7 @@ struct BorrowedClock : NodeTest {
     for (Member& member : layout.members) member.region = member.id <= kC ? "east" : "west";
     Restart(std::nullopt, MakeView(std::move(layout)).value());
   }
-  void Hear(NodeId from, peer::ClockSample state, Micros age = {}) {
+  void Hear(NodeId from, peer::ClockSample state, Duration age = {}) {
     state.steady = now.steady;
     state.echo = now.steady - age;
     node->Step(now, FromPeer{from, {1}, {++op, peer::Heartbeat{.clock = state}}}, out);

@@ -13,21 +13,21 @@ constexpr NodeId kNoMember{99};
 
 struct PeerClocksTest : testing::Test {
   uint64_t true_ms = 1'700'000'000'000;
-  Now now = {.steady = Seconds(100), .wall_ms = true_ms};
+  Now now = {.steady = Instant(Seconds(100)), .wall_ms = true_ms};
   std::vector<NodeId> members = {kA, kB, kC};
   PeerClocks clocks;
   AgreedClock clock = {.drift_ms = 500};
 
-  void Pass(Micros time) {
+  void Pass(Duration time) {
     now.steady = now.steady + time;
-    now.wall_ms += static_cast<uint64_t>(time.value / 1000);
-    true_ms += static_cast<uint64_t>(time.value / 1000);
+    now.wall_ms += static_cast<uint64_t>(time.count() / 1000);
+    true_ms += static_cast<uint64_t>(time.count() / 1000);
   }
   // A message that was sent `age` ago, by a node whose clock is so far ahead of the true time.
-  void Hear(NodeId node, int64_t ahead_ms, Micros age = {}) {
+  void Hear(NodeId node, int64_t ahead_ms, Duration age = {}) {
     clocks.Heard(now, node,
-                 {.wall_ms = true_ms + static_cast<uint64_t>(ahead_ms - age.value / 1000),
-                  .steady = Seconds(1),
+                 {.wall_ms = true_ms + static_cast<uint64_t>(ahead_ms - age.count() / 1000),
+                  .steady = Instant(Seconds(1)),
                   .echo = now.steady - age});
     clocks.Agree(now, kA, members, clock);
   }
@@ -111,12 +111,13 @@ TEST_F(PeerClocksTest, PeersConfirmOnlyAStepThatCorrectsAWrongClock) {
 }
 
 TEST_F(PeerClocksTest, TheEchoLeavesOutHowLongItWasHeld) {
-  EXPECT_TRUE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(7)}));
+  EXPECT_TRUE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Instant(Seconds(7))}));
   Pass(Millis(300));
   peer::ClockSample state;
   clocks.Stamp(now, kB, state);
-  EXPECT_EQ(state.echo, Millis(7300));
-  EXPECT_FALSE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(8), .echo = state.steady}));
+  EXPECT_EQ(state.echo, Instant(Millis(7300)));
+  EXPECT_FALSE(
+      clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Instant(Seconds(8)), .echo = state.steady}));
 }
 
 TEST_F(PeerClocksTest, AMessageWithoutAnEchoIsAnsweredAndChecksNoClock) {

@@ -127,11 +127,11 @@ TEST_F(Rebuilds, TakeTurns) {
 TEST_F(Rebuilds, GiveNoticeAgainAfterAnObstacle) {
   const Layouts layouts = {.view = *MakeView(layout)};
   RebuildNotice notice;
-  EXPECT_FALSE(notice.HasRunOut(Seconds(10), true, layouts));
-  EXPECT_FALSE(notice.HasRunOut(Seconds(13), false, layouts));
-  EXPECT_FALSE(notice.HasRunOut(Seconds(14), true, layouts));
-  EXPECT_FALSE(notice.HasRunOut(Seconds(16), true, layouts));
-  EXPECT_TRUE(notice.HasRunOut(Seconds(17), true, layouts));
+  EXPECT_FALSE(notice.HasRunOut(Instant(Seconds(10)), true, layouts));
+  EXPECT_FALSE(notice.HasRunOut(Instant(Seconds(13)), false, layouts));
+  EXPECT_FALSE(notice.HasRunOut(Instant(Seconds(14)), true, layouts));
+  EXPECT_FALSE(notice.HasRunOut(Instant(Seconds(16)), true, layouts));
+  EXPECT_TRUE(notice.HasRunOut(Instant(Seconds(17)), true, layouts));
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ Beat SuspicionOf(NodeId node, uint64_t heartbeat) {
 // Node 1 of three, which heard of both others at second 1.
 struct OfThree {
   FailureDetector detector{kSelf, 1};
-  Micros now = Seconds(1);
+  Instant now{Seconds(1)};
 
   OfThree() {
     detector.Watch(now, MembersUpTo(3));
@@ -44,9 +44,9 @@ struct OfThree {
     detector.Heard(now, BeatOf(kC, 10));
   }
   // Rounds until `end`, each of which hears a later beat of C.
-  void RunUntil(Micros end, bool c_lives = true) {
+  void RunUntil(Instant end, bool c_lives = true) {
     for (; now <= end; now = now + FailureDetector::kRound) {
-      if (c_lives) detector.Heard(now, BeatOf(kC, static_cast<uint64_t>(now.value)));
+      if (c_lives) detector.Heard(now, BeatOf(kC, static_cast<uint64_t>(now.time_since_epoch().count())));
       detector.NextRound(now);
     }
   }
@@ -54,9 +54,9 @@ struct OfThree {
 
 TEST(FailureDetector, SuspectsWhoIsSilent) {
   OfThree a;
-  a.RunUntil(Seconds(1) + FailureDetector::kSuspectAfter - Micros{1});
+  a.RunUntil(Instant(Seconds(1) + FailureDetector::kSuspectAfter - Duration(1)));
   EXPECT_EQ(a.detector.suspects(), std::vector<NodeId>{});
-  a.RunUntil(Seconds(1) + FailureDetector::kSuspectAfter);
+  a.RunUntil(Instant(Seconds(1) + FailureDetector::kSuspectAfter));
   EXPECT_EQ(a.detector.suspects(), std::vector<NodeId>{kB});
   EXPECT_TRUE(a.detector.Suspects(kB));
   EXPECT_FALSE(a.detector.Suspects(kC));
@@ -67,7 +67,7 @@ TEST(FailureDetector, SuspectsWhoIsSilent) {
 
 TEST(FailureDetector, ALaterBeatRefutes) {
   OfThree a;
-  a.RunUntil(Seconds(5));
+  a.RunUntil(Instant(Seconds(5)));
   a.detector.Heard(a.now, BeatOf(kB, 10));
   a.detector.Heard(a.now, BeatOf(kB, 9));
   a.detector.Heard(a.now, {.node = kB, .generation = 6, .heartbeat = 99});
@@ -79,7 +79,7 @@ TEST(FailureDetector, ALaterBeatRefutes) {
 
 TEST(FailureDetector, ARestartedNodeIsTrustedAtOnce) {
   OfThree a;
-  a.RunUntil(Seconds(5));
+  a.RunUntil(Instant(Seconds(5)));
   a.detector.Heard(a.now, {.node = kB, .generation = 8, .heartbeat = 1});
   EXPECT_FALSE(a.detector.Suspects(kB));
 }
@@ -101,7 +101,8 @@ TEST(FailureDetector, IgnoresASuspicionOfWhatIsPast) {
 
 TEST(FailureDetector, AnOldBeatIsNoSignOfLife) {
   OfThree a;
-  for (; a.now <= Seconds(1) + FailureDetector::kSuspectAfter; a.now = a.now + FailureDetector::kRound) {
+  for (; a.now <= Instant(Seconds(1) + FailureDetector::kSuspectAfter);
+       a.now = a.now + FailureDetector::kRound) {
     a.detector.Heard(a.now, BeatOf(kB, 10));
     a.detector.NextRound(a.now);
   }
@@ -110,13 +111,13 @@ TEST(FailureDetector, AnOldBeatIsNoSignOfLife) {
 
 TEST(FailureDetector, AfterAPauseOfItsOwnNobodyIsSuspected) {
   OfThree a;
-  a.RunUntil(Seconds(3));
-  const Micros paused = Seconds(15);
+  a.RunUntil(Instant(Seconds(3)));
+  const Duration paused = Seconds(15);
   a.now = a.now - FailureDetector::kRound + paused;
   const FailureDetector::Round round = a.detector.NextRound(a.now);
   EXPECT_EQ(round.paused, paused);
-  const Micros resumed = a.now;
-  a.RunUntil(resumed + FailureDetector::kSuspectAfter - Micros{1}, /*c_lives=*/false);
+  const Instant resumed = a.now;
+  a.RunUntil(resumed + FailureDetector::kSuspectAfter - Duration(1), /*c_lives=*/false);
   EXPECT_EQ(a.detector.suspects(), std::vector<NodeId>{}) << "all get the whole time again";
   a.RunUntil(resumed + FailureDetector::kSuspectAfter, /*c_lives=*/false);
   EXPECT_EQ(a.detector.suspects(), (std::vector<NodeId>{kB, kC}));
@@ -124,7 +125,7 @@ TEST(FailureDetector, AfterAPauseOfItsOwnNobodyIsSuspected) {
 
 TEST(FailureDetector, APauseAcquitsNobody) {
   OfThree a;
-  a.RunUntil(Seconds(5));
+  a.RunUntil(Instant(Seconds(5)));
   a.detector.NextRound(a.now + Seconds(15));
   EXPECT_EQ(a.detector.suspects(), std::vector<NodeId>{kB});
 }
@@ -137,15 +138,15 @@ TEST(FailureDetector, ALateRoundIsNoPause) {
 
 TEST(FailureDetector, WatchesTheMembers) {
   OfThree a;
-  a.RunUntil(Seconds(5));
+  a.RunUntil(Instant(Seconds(5)));
   std::vector<Member> members = MembersUpTo(4);
   members.erase(members.begin() + 2);
   a.detector.Watch(a.now, members);
   EXPECT_EQ(a.detector.beats(), (std::vector<Beat>{SuspicionOf(kB, 10), {.node = NodeId{4}}}));
   a.detector.Heard(a.now, BeatOf(kC, uint64_t{1} << 60));
   EXPECT_EQ(a.detector.beats().size(), 2u);
-  const Micros joined = a.now;
-  a.RunUntil(joined + FailureDetector::kSuspectAfter - Micros{1});
+  const Instant joined = a.now;
+  a.RunUntil(joined + FailureDetector::kSuspectAfter - Duration(1));
   EXPECT_FALSE(a.detector.Suspects(NodeId{4})) << "it has the whole time to be heard of";
   a.RunUntil(joined + FailureDetector::kSuspectAfter);
   EXPECT_TRUE(a.detector.Suspects(NodeId{4}));
@@ -153,11 +154,11 @@ TEST(FailureDetector, WatchesTheMembers) {
 
 TEST(FailureDetector, ARoundTellsAFewAndOneSuspect) {
   FailureDetector detector(kSelf, 1);
-  detector.Watch(Seconds(1), MembersUpTo(300));
-  for (uint64_t id = 101; id <= 300; ++id) detector.Heard(Seconds(1), SuspicionOf(NodeId{id}, 1));
+  detector.Watch(Instant(Seconds(1)), MembersUpTo(300));
+  for (uint64_t id = 101; id <= 300; ++id) detector.Heard(Instant(Seconds(1)), SuspicionOf(NodeId{id}, 1));
   std::vector<NodeId> all;
   for (int i = 0; i < 2000; ++i) {
-    std::vector<NodeId> told = detector.NextRound(Seconds(1)).tell;
+    std::vector<NodeId> told = detector.NextRound(Instant(Seconds(1))).tell;
     std::ranges::sort(told);
     EXPECT_EQ(std::ranges::adjacent_find(told), told.end());
     EXPECT_EQ(std::ranges::count_if(told, [](NodeId id) { return id.value <= 100; }),
@@ -179,16 +180,16 @@ class Crowd {
       nodes_.push_back({.detector = FailureDetector(member.id, seed), .paused_until = {}, .suspects = {}});
       suspicions_.push_back(0);
       nodes_.back().detector.Watch(now_, members);
-      Push(nodes_.size() - 1, now_ + Micros{static_cast<int64_t>(random_() % 200'000)}, nullptr);
+      Push(nodes_.size() - 1, now_ + Duration(static_cast<int64_t>(random_() % 200'000)), nullptr);
     }
   }
   // What it would say from then on is lost, and it hears nothing until then.
-  void Pause(size_t node, Micros until) { nodes_[node].paused_until = until; }
-  void Kill(size_t node) { Pause(node, Seconds(1'000'000)); }
+  void Pause(size_t node, Instant until) { nodes_[node].paused_until = until; }
+  void Kill(size_t node) { Pause(node, Instant(Seconds(1'000'000))); }
   void Deafen(size_t node) { nodes_[node].deaf = true; }
   // Plays until `end`, or until `done` at the end of somebody's round.
   template <typename Done>
-  void RunUntil(Micros end, Done done) {
+  void RunUntil(Instant end, Done done) {
     while (events_.top().at <= end) {
       const Event event = events_.top();
       events_.pop();
@@ -198,7 +199,7 @@ class Crowd {
     }
     now_ = end;
   }
-  void RunUntil(Micros end) {
+  void RunUntil(Instant end) {
     RunUntil(end, [] { return false; });
   }
   size_t SuspectedBy(size_t node) const {
@@ -209,7 +210,7 @@ class Crowd {
   size_t suspicions() const { return std::accumulate(suspicions_.begin(), suspicions_.end(), size_t{0}); }
   size_t SuspicionsOf(size_t node) const { return suspicions_[node]; }
   const FailureDetector& operator[](size_t node) const { return nodes_[node].detector; }
-  Micros now() const { return now_; }
+  Instant now() const { return now_; }
   uint64_t messages() const { return messages_; }
   uint64_t pauses() const { return pauses_; }
 
@@ -217,12 +218,12 @@ class Crowd {
   struct Node {
     FailureDetector detector;
     uint64_t heartbeat = 0;
-    Micros paused_until;
+    Instant paused_until;
     bool deaf = false;
     std::vector<NodeId> suspects;
   };
   struct Event {
-    Micros at;
+    Instant at;
     uint64_t order = 0;
     size_t node = 0;
     std::shared_ptr<const std::vector<Beat>> beats;  // that arrive; nullptr: its round is due
@@ -231,7 +232,7 @@ class Crowd {
     }
   };
 
-  void Push(size_t node, Micros at, std::shared_ptr<const std::vector<Beat>> beats) {
+  void Push(size_t node, Instant at, std::shared_ptr<const std::vector<Beat>> beats) {
     events_.push({at, ++events_made_, node, std::move(beats)});
   }
   void Happen(const Event& event) {
@@ -268,7 +269,7 @@ class Crowd {
 
   std::mt19937_64 random_;
   double loss_;
-  Micros now_ = Seconds(1);
+  Instant now_{Seconds(1)};
   std::vector<Node> nodes_;
   std::priority_queue<Event> events_;
   uint64_t events_made_ = 0;
@@ -277,9 +278,9 @@ class Crowd {
   uint64_t pauses_ = 0;
 };
 
-constexpr Micros kBound = Seconds(5);  // within which a death is noticed by everybody
+constexpr Duration kBound = Seconds(5);  // within which a death is noticed by everybody
 constexpr size_t kMessagesMost =
-    (FailureDetector::kFanout + 1) * (Seconds(1).value / FailureDetector::kRound.value);
+    (FailureDetector::kFanout + 1) * (Seconds(1).count() / FailureDetector::kRound.count());
 
 class CrowdOf : public testing::TestWithParam<int> {
  protected:
@@ -290,10 +291,10 @@ class CrowdOf : public testing::TestWithParam<int> {
 TEST_P(CrowdOf, NoticesADeathInTime) {
   for (int seed = 1; seed <= seeds(); ++seed) {
     Crowd crowd(GetParam(), static_cast<uint64_t>(seed), /*loss=*/.1);
-    crowd.RunUntil(Seconds(5));
+    crowd.RunUntil(Instant(Seconds(5)));
     EXPECT_EQ(crowd.suspicions(), 0u);
     crowd.Kill(1);
-    const Micros killed = crowd.now();
+    const Instant killed = crowd.now();
     crowd.RunUntil(killed + kBound, [&] { return crowd.SuspectedBy(1) == size() - 1; });
     EXPECT_EQ(crowd.SuspectedBy(1), size() - 1) << "seed " << seed;
     for (size_t node = 0; node < size(); ++node) {
@@ -305,7 +306,7 @@ TEST_P(CrowdOf, NoticesADeathInTime) {
 
 TEST_P(CrowdOf, NoticesTheDeathOfAThird) {
   Crowd crowd(GetParam(), 1, /*loss=*/.1);
-  crowd.RunUntil(Seconds(5));
+  crowd.RunUntil(Instant(Seconds(5)));
   std::vector<NodeId> dead;
   for (size_t node = 0; node < size(); node += 3) {
     crowd.Kill(node);
@@ -320,22 +321,22 @@ TEST_P(CrowdOf, NoticesTheDeathOfAThird) {
 
 TEST_P(CrowdOf, ItsMessagesAreBounded) {
   Crowd crowd(GetParam(), 1, /*loss=*/0);
-  crowd.RunUntil(Seconds(11));
+  crowd.RunUntil(Instant(Seconds(11)));
   const size_t told = std::min(size() - 1, static_cast<size_t>(FailureDetector::kFanout));
   EXPECT_EQ(crowd.messages(), 10 * 5 * size() * told) << "five rounds a second, however many nodes";
   const uint64_t before = crowd.messages();
   crowd.Kill(1);
-  crowd.RunUntil(Seconds(21));
+  crowd.RunUntil(Instant(Seconds(21)));
   EXPECT_LE(crowd.messages() - before, 10 * (size() - 1) * kMessagesMost);
 }
 
 // Case: a process that is stopped for 15 seconds, and goes on.
 TEST_P(CrowdOf, OneThatWasPausedAccusesNobody) {
   Crowd crowd(GetParam(), 1, /*loss=*/.1);
-  crowd.RunUntil(Seconds(5));
-  const Micros until = crowd.now() + Seconds(15);
+  crowd.RunUntil(Instant(Seconds(5)));
+  const Instant until = crowd.now() + Seconds(15);
   crowd.Pause(1, until);
-  crowd.RunUntil(until - Micros{1});
+  crowd.RunUntil(until - Duration(1));
   EXPECT_EQ(crowd.SuspectedBy(1), size() - 1);
   crowd.RunUntil(until + Seconds(2));
   EXPECT_EQ(crowd.pauses(), 1u);
@@ -347,20 +348,20 @@ TEST_P(CrowdOf, OneThatWasPausedAccusesNobody) {
 // All of one machine's nodes, or all nodes of a frozen host.
 TEST_P(CrowdOf, AllPausedAtOnceAccuseNobody) {
   Crowd crowd(GetParam(), 1, /*loss=*/.1);
-  crowd.RunUntil(Seconds(5));
-  for (size_t node = 0; node < size(); ++node) crowd.Pause(node, Seconds(20));
-  crowd.RunUntil(Seconds(30));
+  crowd.RunUntil(Instant(Seconds(5)));
+  for (size_t node = 0; node < size(); ++node) crowd.Pause(node, Instant(Seconds(20)));
+  crowd.RunUntil(Instant(Seconds(30)));
   EXPECT_EQ(crowd.pauses(), size());
   EXPECT_EQ(crowd.suspicions(), 0u);
 }
 
 TEST_P(CrowdOf, OneThatFlapsIsSeenAsItIs) {
   Crowd crowd(GetParam(), 1, /*loss=*/.1);
-  crowd.RunUntil(Seconds(5));
+  crowd.RunUntil(Instant(Seconds(5)));
   for (int i = 0; i < 3; ++i) {
-    const Micros back = crowd.now() + kBound;
+    const Instant back = crowd.now() + kBound;
     crowd.Pause(1, back);
-    crowd.RunUntil(back - Micros{1});
+    crowd.RunUntil(back - Duration(1));
     EXPECT_EQ(crowd.SuspectedBy(1), size() - 1);
     crowd.RunUntil(back + Seconds(2));
     EXPECT_EQ(crowd.SuspectedBy(1), 0u);
@@ -373,11 +374,11 @@ INSTANTIATE_TEST_SUITE_P(Sizes, CrowdOf, testing::Values(3, 30, 300));
 TEST(Crowd, SuspectsNobodyInAnHourOfLoss) {
   for (const int size : {3, 30}) {
     Crowd crowd(size, 1, /*loss=*/.1);
-    crowd.RunUntil(Seconds(3600));
+    crowd.RunUntil(Instant(Seconds(3600)));
     EXPECT_EQ(crowd.suspicions(), 0u) << size;
   }
   Crowd large(300, 1, /*loss=*/.1);
-  large.RunUntil(Seconds(30));
+  large.RunUntil(Instant(Seconds(30)));
   EXPECT_EQ(large.suspicions(), 0u);
 }
 
@@ -385,7 +386,7 @@ TEST(Crowd, ASeedReplays) {
   const auto play = [] {
     Crowd crowd(30, 5, /*loss=*/.3);
     crowd.Kill(1);
-    crowd.RunUntil(Seconds(60), [&] { return crowd.SuspectedBy(1) == 29; });
+    crowd.RunUntil(Instant(Seconds(60)), [&] { return crowd.SuspectedBy(1) == 29; });
     return std::pair(crowd.now(), crowd.messages());
   };
   EXPECT_EQ(play(), play());
@@ -394,9 +395,9 @@ TEST(Crowd, ASeedReplays) {
 // A node that hears nothing suspects everybody, of what everybody else knows to be past.
 TEST(Crowd, TheDeafConvinceNobody) {
   Crowd crowd(30, 1, /*loss=*/.1);
-  crowd.RunUntil(Seconds(5));
+  crowd.RunUntil(Instant(Seconds(5)));
   crowd.Deafen(1);
-  crowd.RunUntil(Seconds(30));
+  crowd.RunUntil(Instant(Seconds(30)));
   EXPECT_EQ(crowd[1].suspects().size(), 29u);
   EXPECT_EQ(crowd.suspicions(), 29u) << "all of them its own";
 }

@@ -16,15 +16,15 @@ using testing::SizeIs;
 constexpr NodeId kLeaverA{1};
 constexpr NodeId kLeaverB{2};
 constexpr NodeId kOnlyMember{1'000'000};
-constexpr Micros kLeftAt = Seconds(7);
-constexpr Micros kPatience = FormerMembers::kPatience;
+constexpr Instant kLeftAt{Seconds(7)};
+constexpr Duration kPatience = FormerMembers::kPatience;
 
 class FormerMembersTest : public testing::Test {
  protected:
   static NodeInfoValue InfoOf(NodeId node) {
     return {.id = node, .peer_address = ToString(node), .generation = 1, .heartbeat = 1};
   }
-  static Now At(Micros time) { return {.steady = time}; }
+  static Now At(Instant time) { return {.steady = time}; }
 
   // The nodes with the ids 1 to `count` have left.
   void Remove(uint64_t count) {
@@ -36,11 +36,11 @@ class FormerMembersTest : public testing::Test {
     known.moves.Begin(*MakeView(layout), nullptr);
     former.OnLayoutsChanged(At(kLeftAt));
   }
-  void HearFrom(NodeId node, Micros time) { former.OnHello(At(time), {.known = {InfoOf(node)}}); }
+  void HearFrom(NodeId node, Instant time) { former.OnHello(At(time), {.known = {InfoOf(node)}}); }
   void HearThatItHandedOver(NodeId node) {
     former.OnHello(At(kLeftAt), {.known = {InfoOf(kOnlyMember)}, .handed_over = {node}});
   }
-  Persisted Round(Micros time) {
+  Persisted Round(Instant time) {
     MembershipOutbox out;
     former.Round(At(time), out);
     Persisted persisted;
@@ -69,7 +69,7 @@ TEST_F(FormerMembersTest, TheyAreAwaitedUntilTheyHaveHandedOver) {
 TEST_F(FormerMembersTest, TheWaitEndsAnHourAfterTheyWereLastHeard) {
   Remove(2);
   HearFrom(kLeaverB, kLeftAt + Seconds(100));
-  Round(kLeftAt + kPatience - Micros{1});
+  Round(kLeftAt + kPatience - Duration(1));
   EXPECT_THAT(former.awaited(), ElementsAre(kLeaverA, kLeaverB));
   Round(kLeftAt + kPatience);
   EXPECT_THAT(former.awaited(), ElementsAre(kLeaverB));
@@ -80,7 +80,7 @@ TEST_F(FormerMembersTest, TheWaitEndsAnHourAfterTheyWereLastHeard) {
 TEST_F(FormerMembersTest, TheStageDecidesWhenTheAddressExpires) {
   Remove(2);
   HearThatItHandedOver(kLeaverB);
-  Round(kLeftAt + Seconds(60) - Micros{1});
+  Round(kLeftAt + Seconds(60) - Duration(1));
   EXPECT_TRUE(known.book.nodes().contains(kLeaverB));
   Round(kLeftAt + Seconds(60));
   EXPECT_TRUE(known.book.nodes().contains(kLeaverA));

@@ -22,7 +22,7 @@ namespace gyre {
 struct NetworkFaults {
   double loss = 0;
   double duplicate = 0;
-  Micros delay_max = Millis(20);  // each message takes 1 ms up to this, so a large one reorders
+  Duration delay_max = Millis(20);  // each message takes 1 ms up to this, so a large one reorders
 };
 
 struct SimNode {
@@ -31,7 +31,7 @@ struct SimNode {
   std::unique_ptr<Membership> membership;   // nullptr: down
   uint64_t life = 0;
   int side = 0;                      // of a partition: messages pass within a side only
-  Micros paused_until;               // what comes until then waits, and so do its timers
+  Instant paused_until;              // what comes until then waits, and so do its timers
   std::shared_ptr<const View> view;  // as last handed out
   Layouts layouts;                   // the same
   std::vector<std::string> log;
@@ -89,7 +89,7 @@ class MembershipCluster {
   void StartAll() {
     for (int i = 0; i < size(); ++i) Start(i);
   }
-  void Pause(int i, Micros until) { nodes_[i].paused_until = until; }
+  void Pause(int i, Instant until) { nodes_[i].paused_until = until; }
   void Crash(int i) {
     nodes_[i].membership.reset();
     ++nodes_[i].life;
@@ -101,7 +101,7 @@ class MembershipCluster {
   std::mt19937_64& random() { return random_; }
   bool Chance(double probability) { return static_cast<double>(random_() >> 11) * 0x1p-53 < probability; }
   NetworkFaults& faults() { return faults_; }
-  Micros now() const { return now_; }
+  Instant now() const { return now_; }
   uint64_t digest() const { return digest_; }  // of everything that happened
   uint64_t sent() const { return sent_; }      // messages, those that were lost included
   // Is shown each message that is sent.
@@ -110,12 +110,12 @@ class MembershipCluster {
   std::function<bool(int from, int to, const control::Message&)> passes;
 
   // Asks node `i` to create a keyspace with a name of its own. Returns the ticket, which is also in the name.
-  uint64_t Create(int i, Micros time) {
+  uint64_t Create(int i, Duration time) {
     const uint64_t ticket = ++tickets_;
     Change(i, ticket, time, LayoutChange::Create{{.name = NameOf(ticket), .r = {}, .w = {}}});
     return ticket;
   }
-  uint64_t Change(int i, Micros time, LayoutChange::What what) {
+  uint64_t Change(int i, Duration time, LayoutChange::What what) {
     const uint64_t ticket = ++tickets_;
     Change(i, ticket, time, std::move(what));
     return ticket;
@@ -138,8 +138,8 @@ class MembershipCluster {
 
   // Until `done` holds, looked at after every event; false when it does not in that time.
   template <typename Done>
-  bool RunUntil(Micros at_most, Done done) {
-    const Micros end = now_ + at_most;
+  bool RunUntil(Duration at_most, Done done) {
+    const Instant end = now_ + at_most;
     while (!done()) {
       if (events_.empty() || events_.top().at > end) return false;
       const Event event = events_.top();
@@ -149,8 +149,8 @@ class MembershipCluster {
     }
     return true;
   }
-  void Run(Micros duration) {
-    const Micros end = now_ + duration;
+  void Run(Duration duration) {
+    const Instant end = now_ + duration;
     while (!events_.empty() && events_.top().at <= end) {
       const Event event = events_.top();
       events_.pop();
@@ -206,7 +206,7 @@ class MembershipCluster {
 
  private:
   struct Event {
-    Micros at;
+    Instant at;
     uint64_t order = 0;
     int timer_of = -1;  // else a message arrives
     uint64_t life = 0;
@@ -218,7 +218,9 @@ class MembershipCluster {
     }
   };
 
-  uint64_t WallMs() const { return 1'700'000'000'000 + static_cast<uint64_t>(now_.value / 1000); }
+  uint64_t WallMs() const {
+    return 1'700'000'000'000 + static_cast<uint64_t>(now_.time_since_epoch().count() / 1000);
+  }
   Now now_both() const { return {now_, WallMs() + static_cast<uint64_t>(wall_error_ms)}; }
 
   void Note(uint64_t value) {
@@ -227,7 +229,7 @@ class MembershipCluster {
     digest_ ^= digest_ >> 29;
   }
 
-  void Change(int i, uint64_t ticket, Micros time, LayoutChange::What what) {
+  void Change(int i, uint64_t ticket, Duration time, LayoutChange::What what) {
     MembershipOutbox out;
     nodes_[i].membership->Change(now_both(), {ticket, now_ + time, std::move(what), until_known}, out);
     Deliver(i, out);
@@ -280,7 +282,7 @@ class MembershipCluster {
 
   void Deliver(int i, MembershipOutbox& out) {
     SimNode& node = nodes_[i];
-    Note(static_cast<uint64_t>(now_.value));
+    Note(static_cast<uint64_t>(now_.time_since_epoch().count()));
     Note(static_cast<uint64_t>(i));
     for (auto& persist : out.persists) {
       Note(TokenOf(persist.key + persist.value).value);
@@ -300,10 +302,10 @@ class MembershipCluster {
     if (!out.older_copy.empty()) node.older_copy = out.older_copy;
     if (out.outlived != 0) return BeginAnew(i, out.outlived);
     if (out.new_layouts) HandedOut(node, *out.new_layouts);
-    const Micros next = node.membership->next_deadline();
+    const Instant next = node.membership->next_deadline();
     EXPECT_TRUE(std::max(next, node.paused_until) > now_ - Seconds(1)) << "a tick was due long ago";
     Event timer;
-    timer.at = std::max(next, now_ + Micros{1});
+    timer.at = std::max(next, now_ + Duration(1));
     timer.timer_of = i;
     timer.life = node.life;
     Push(std::move(timer));
@@ -328,8 +330,8 @@ class MembershipCluster {
     event.message = std::make_shared<const control::Message>(std::move(send.message));
     const int copies = Chance(faults_.loss) ? 0 : Chance(faults_.duplicate) ? 2 : 1;
     for (int copy = 0; copy < copies; ++copy) {
-      const auto range = static_cast<uint64_t>(faults_.delay_max.value);
-      event.at = now_ + Millis(1) + Micros{static_cast<int64_t>(random_() % range)};
+      const auto range = static_cast<uint64_t>(faults_.delay_max.count());
+      event.at = now_ + Millis(1) + Duration(static_cast<int64_t>(random_() % range));
       Push(event);
     }
   }
@@ -393,7 +395,7 @@ class MembershipCluster {
   std::vector<SimNode> nodes_;
   std::priority_queue<Event> events_;
   uint64_t events_made_ = 0;
-  Micros now_ = Seconds(1);
+  Instant now_{Seconds(1)};
   NetworkFaults faults_;
   uint64_t tickets_ = 0;
   uint64_t digest_ = 0;

@@ -10,7 +10,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kNoticed = Seconds(5);  // a death, by everybody
+constexpr Duration kNoticed = Seconds(5);  // a death, by everybody
 constexpr uint64_t kRoundsASecond = 5;
 static_assert(FailureDetector::kRound == Millis(1000 / kRoundsASecond));
 
@@ -76,7 +76,7 @@ class SmallClusterOf : public ClusterOf {};
 
 TEST_P(SmallClusterOf, Case63_APausedNodeAccusesNobody) {
   cluster_.Pause(1, cluster_.now() + Seconds(15));
-  cluster_.Run(Seconds(15) - Micros{1});
+  cluster_.Run(Seconds(15) - Duration(1));
   ExpectSuspects(1, {NodeId{2}});
   for (int i = 0; i < 50; ++i) {
     cluster_.Run(Millis(100));

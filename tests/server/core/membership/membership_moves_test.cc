@@ -70,9 +70,9 @@ TEST(Moves, ANewcomerIsTakenInStepByStep) {
 TEST(Moves, ASmallClusterNeedsNoRoundsOfGossip) {
   Moving cluster;
   ASSERT_TRUE(cluster.Apply(0, Moving::Adding(3)).ok());
-  const Micros begin = cluster.now();
+  const Instant begin = cluster.now();
   ASSERT_TRUE(cluster.RunUntil(Seconds(5), [&] { return cluster.Finished(); }));
-  EXPECT_LT((cluster.now() - begin).value, Millis(1000).value);
+  EXPECT_LT((cluster.now() - begin).count(), Millis(1000).count());
 }
 
 TEST(Moves, UnderWayAnotherPlanIsRefused) {

@@ -34,7 +34,8 @@ struct Three : MembershipCluster {
 };
 
 // What a node does about one message at second 100 of its clock.
-MembershipOutbox StepOf(Membership& membership, control::Message message, Micros at = Seconds(100)) {
+MembershipOutbox StepOf(Membership& membership, control::Message message,
+                        Instant at = Instant(Seconds(100))) {
   MembershipOutbox out;
   membership.Step({at, 1'700'000'100'000}, message, out);
   return out;
@@ -160,7 +161,7 @@ TEST(Forming, APromiseOutlivesTheProcess) {
   cluster.node(0).config.seeds = {"a1"};
   cluster.Start(0);
   cluster.Start(1);
-  while (cluster.node(0).disk.count("cluster/promise") == 0 && cluster.now() < Seconds(10))
+  while (cluster.node(0).disk.count("cluster/promise") == 0 && cluster.now() < Instant(Seconds(10)))
     cluster.Run(Millis(1));
   ASSERT_EQ(cluster[0].view(), nullptr);
   cluster.Crash(0);
@@ -454,8 +455,8 @@ TEST(Refusing, OtherClusters) {
   ASSERT_EQ(out.warnings.size(), 1u);
   EXPECT_NE(out.warnings[0].find(ToString(Token{foreign.cluster_id})), std::string::npos);
   EXPECT_NE(out.warnings[0].find(ToString(Token{cluster[0].view()->layout.cluster_id})), std::string::npos);
-  EXPECT_TRUE(StepOf(cluster[0], push, Seconds(159)).warnings.empty()) << "once a minute";
-  EXPECT_EQ(StepOf(cluster[0], push, Seconds(160)).warnings.size(), 1u);
+  EXPECT_TRUE(StepOf(cluster[0], push, Instant(Seconds(159))).warnings.empty()) << "once a minute";
+  EXPECT_EQ(StepOf(cluster[0], push, Instant(Seconds(160))).warnings.size(), 1u);
 }
 
 TEST(Refusing, ALayoutOfAnotherLine) {

@@ -7,7 +7,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kSoon = Millis(300);
+constexpr Duration kSoon = Millis(300);
 
 TEST(Starting, AMemberThatServesSaysThatItStillBelongs) {
   Moving cluster(0);

@@ -10,7 +10,7 @@ namespace {
 
 constexpr int64_t kHourMs = 3'600'000;
 constexpr int64_t kTenYearsMs = 10 * 365 * 24 * kHourMs;
-constexpr Micros kAfterItIsGone = Twin::kGoneAfter + Seconds(4);
+constexpr Duration kAfterItIsGone = Twin::kGoneAfter + Seconds(4);
 
 struct TwinTest : testing::Test {
   // All others hear of node `i`, as it is now, and it answers clients.
@@ -86,12 +86,12 @@ TEST_F(TwinTest, ACloneIsBelievedWhileItRunsAndTheOriginalAfterwards) {
 TEST(Twin, SilenceIsSomethingThatAPeerTells) {
   Twin twin;
   EXPECT_FALSE(twin.known());
-  EXPECT_FALSE(twin.Heard(Seconds(1), 9, 1));
+  EXPECT_FALSE(twin.Heard(Instant(Seconds(1)), 9, 1));
   EXPECT_TRUE(twin.known());
-  EXPECT_FALSE(twin.Heard(Seconds(20), 9, 2)) << "it lives";
-  EXPECT_FALSE(twin.Heard(Seconds(24), 9, 1)) << "old news";
-  EXPECT_TRUE(twin.Heard(Seconds(25), 9, 2));
-  EXPECT_FALSE(twin.Heard(Seconds(26), 10, 0)) << "another one";
+  EXPECT_FALSE(twin.Heard(Instant(Seconds(20)), 9, 2)) << "it lives";
+  EXPECT_FALSE(twin.Heard(Instant(Seconds(24)), 9, 1)) << "old news";
+  EXPECT_TRUE(twin.Heard(Instant(Seconds(25)), 9, 2));
+  EXPECT_FALSE(twin.Heard(Instant(Seconds(26)), 10, 0)) << "another one";
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ class Voter {
     membership_->Tick({now_, 0}, out);
     Take(out);
   }
-  void Wait(Micros time) { now_ = now_ + time; }
+  void Wait(Duration time) { now_ = now_ + time; }
 
   // Whether it votes yes. nullopt: it says nothing.
   std::optional<bool> Promises(Ballot ballot) {
@@ -134,7 +134,7 @@ class Voter {
   std::map<std::string, std::string> disk_;
   Layouts layouts_;
   LaneSteps lane_;
-  Micros now_ = Seconds(100);
+  Instant now_{Seconds(100)};
   std::vector<MembershipOutbox::Send> sent_;
 };
 

@@ -58,25 +58,25 @@ class ClaimStorm {
   }
 
  private:
-  static constexpr Micros kLasts = Seconds(3);
-  static constexpr Micros kUsable = Millis(1500);  // of that; the command keeps a margin, too
-  static constexpr Micros kPauseMax = Seconds(4);
-  static constexpr Micros kCutNoticed = Millis(500);
+  static constexpr Duration kLasts = Seconds(3);
+  static constexpr Duration kUsable = Millis(1500);  // of that; the command keeps a margin, too
+  static constexpr Duration kPauseMax = Seconds(4);
+  static constexpr Duration kCutNoticed = Millis(500);
 
   struct Machine {
     uint64_t ticket = 0;  // of the claim that waits
-    Micros asked_at;
-    Micros granted_until;
-    std::optional<Micros> signal_at;
+    Instant asked_at;
+    Instant granted_until;
+    std::optional<Instant> signal_at;
     bool signalled = false;  // until it is started again
     int stop_steps = 0;      // that it has run since the signal
-    Micros faulty_since;     // if it is down or paused
+    Instant faulty_since;    // if it is down or paused
   };
 
   int Below(int limit) { return static_cast<int>(cluster_.random()() % static_cast<uint64_t>(limit)); }
   bool Runs(int i) { return cluster_.up(i) && cluster_.node(i).paused_until < cluster_.now(); }
   bool MayBeGone(int i) { return machines_[i].signalled || cluster_.now() < machines_[i].granted_until; }
-  bool WasCutBy(Micros time, int a, int b) const {
+  bool WasCutBy(Instant time, int a, int b) const {
     const auto since = [&](int from, int to) {
       return cuts_.contains({from, to}) && cuts_.at({from, to}) <= time;
     };
@@ -166,8 +166,8 @@ class ClaimStorm {
     }
   }
 
-  void Pass(Micros time) {
-    const Micros end = cluster_.now() + time;
+  void Pass(Duration time) {
+    const Instant end = cluster_.now() + time;
     cluster_.RunUntil(time, [&] {
       TakeAnswers();
       return false;
@@ -211,7 +211,7 @@ class ClaimStorm {
     }
   }
 
-  size_t MostThatServe(const std::vector<NodeId>& replicas, Micros asked_at) {
+  size_t MostThatServe(const std::vector<NodeId>& replicas, Instant asked_at) {
     std::vector<int> left;
     for (const NodeId node : replicas) {
       const int i = static_cast<int>(node.value) - 1;
@@ -233,7 +233,7 @@ class ClaimStorm {
   Moving cluster_;
   Totals& totals_;
   std::vector<Machine> machines_;
-  std::map<std::pair<int, int>, Micros> cuts_;  // by sender and receiver: since when
+  std::map<std::pair<int, int>, Instant> cuts_;  // by sender and receiver: since when
   int claims_ = 0;
   size_t answers_seen_ = 0;
 };

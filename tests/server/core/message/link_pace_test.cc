@@ -15,17 +15,17 @@ struct GreedySender {
   static constexpr size_t kRowBytes = 1000;
 
   struct Outcome {
-    Micros longest_queue;
+    Duration longest_queue = {};
     uint64_t bytes = 0;
   };
   struct Probe {
-    Micros sent_at;
-    Micros answered_at;
+    Instant sent_at;
+    Instant answered_at;
   };
 
-  Outcome Run(Micros time) {
+  Outcome Run(Duration time) {
     Outcome outcome;
-    for (const Micros end = now + time; now < end; now = now + Millis(10)) {
+    for (const Instant end = now + time; now < end; now = now + Millis(10)) {
       free_at = std::max(free_at, now);
       for (; !probes.empty() && probes.front().answered_at <= now; probes.pop_front())
         pace.ProbeAnswered(now, probes.front().sent_at);
@@ -40,9 +40,9 @@ struct GreedySender {
   }
 
   LinkPace pace;
-  Micros round_trip = Millis(60);
-  Micros now = Seconds(100);
-  Micros free_at;
+  Duration round_trip = Millis(60);
+  Instant now{Seconds(100)};
+  Instant free_at;
   std::deque<Probe> probes;
 };
 
@@ -50,7 +50,7 @@ TEST(LinkPace, TheQueueStaysShortForHours) {
   GreedySender sender;
   sender.Run(Seconds(30));
   const GreedySender::Outcome hours = sender.Run(Seconds(7200));
-  EXPECT_LT(hours.longest_queue.value, Seconds(1).value);
+  EXPECT_LT(hours.longest_queue.count(), Seconds(1).count());
   EXPECT_GT(hours.bytes / 7200, GreedySender::kBytesPerSecond * 2 / 3);
 }
 

@@ -34,7 +34,7 @@ struct SlowTest : NodeTest {
   OpId OpAsked() { return sent.at(0).message.op; }
 };
 
-const RecordBytes kRecord = Encoded(RecordOf("v", kB, 1));
+const RecordBytes kRecord = Encoded(RecordOf("v", kB, Timestamp(1)));
 
 TEST_F(SlowTest, APutThatWaitsForItsReplicasIsToldOfWithItsKey) {
   CallNow(PutCall{.keyspace = "default", .key = "k", .value = "v"});
@@ -53,7 +53,7 @@ TEST_F(SlowTest, APutThatWaitsForItsReplicasIsToldOfWithItsKey) {
   EXPECT_EQ(call.forwarded, std::nullopt);
   EXPECT_EQ(call.keyspace, "default");
   EXPECT_EQ(call.key, "k");
-  EXPECT_EQ(call.took.value, Millis(500).value);
+  EXPECT_EQ(call.took.count(), Millis(500).count());
   EXPECT_EQ(call.code, absl::StatusCode::kOk);
 }
 
@@ -75,7 +75,7 @@ TEST_F(SlowTest, ACallThatFailsIsToldOfWithItsCode) {
   const SlowCall call = TheCall();
   EXPECT_EQ(call.operation, Operation::kGet);
   EXPECT_EQ(call.key, "k");
-  EXPECT_EQ(call.took.value, Seconds(10).value);
+  EXPECT_EQ(call.took.count(), Seconds(10).count());
   EXPECT_EQ(call.code, Reply().status.code());
   EXPECT_NE(call.code, absl::StatusCode::kOk);
 }
@@ -101,7 +101,7 @@ TEST_F(SlowTest, AReplicaTellsOfItsStoreByTheCoordinatorsName) {
   EXPECT_EQ(row.request, (RequestId{kB, 5}));
   EXPECT_EQ(row.work, SlowRow::Work::kStore);
   EXPECT_EQ(row.row_key, RowKeyOf("k"));
-  EXPECT_EQ(row.took.value, Millis(700).value);
+  EXPECT_EQ(row.took.count(), Millis(700).count());
 }
 
 TEST_F(SlowTest, AHintIsToldOfByTheKeyOfItsRow) {
@@ -117,7 +117,7 @@ TEST_F(SlowTest, AReplicaTellsOfAFetchWhoseReadTookLong) {
   Settle();
   const SlowRow row = TheRow();
   EXPECT_EQ(row.work, SlowRow::Work::kFetch);
-  EXPECT_EQ(row.took.value, Millis(800).value);
+  EXPECT_EQ(row.took.count(), Millis(800).count());
 }
 
 TEST_F(SlowTest, AReplicaTellsOfAPageOfAScan) {
@@ -152,7 +152,7 @@ TEST_F(SlowTest, ARepliesOperationAndQuorumAreSaid) {
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(out.replies[0].operation, Operation::kGet);
   EXPECT_EQ(out.replies[0].quorum, ReplicaCount::How::kOne);
-  EXPECT_EQ(out.replies[0].arrived.value, now.steady.value);
+  EXPECT_EQ(out.replies[0].arrived, now.steady);
   out.replies.clear();
   CallNow(ScanCall{.cursor = "nonsense"});
   ASSERT_EQ(out.replies.size(), 1u);

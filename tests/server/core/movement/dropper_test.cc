@@ -9,7 +9,7 @@ struct DropperTest : NodeTest {
   static constexpr uint64_t kRows = 20'000;
 
   void SetUp() override {
-    const RecordBytes old = Encoded(RecordOf("old", kB, 7));
+    const RecordBytes old = Encoded(RecordOf("old", kB, Timestamp(7)));
     for (uint64_t token = 0; token < kRows; ++token) disk[MakeRowKey(kDefault, token, "k")] = old;
     Layout before = ThreeNodes()->layout;
     std::erase_if(before.members, [](const Member& member) { return member.id == kA; });

@@ -13,7 +13,7 @@ struct StreamsTest : NodeTest {
     Step(NewLayouts{{ThreeNodes()}});
     for (const auto& [peer, cut] : {std::pair(kB, cut_of_b), {kC, cut_of_c}}) {
       Step(PeerUp{peer});
-      Step(FromPeer{peer, {1}, {1, peer::Heartbeat{{.cut = cut}, {.wall_ms = kWallMs}}}});
+      Step(FromPeer{peer, {1}, {1, peer::Heartbeat{{.cut = Timestamp(cut)}, {.wall_ms = kWallMs}}}});
     }
     Sent();
     for (int turn = 0; turn < 4; ++turn) TickAfter(Millis(1));
@@ -36,7 +36,7 @@ struct StreamsTest : NodeTest {
   }
   // Gives a page of one row for each request, and lets no commit finish. Returns the number of requests.
   size_t PagesUntilItWaits(size_t value_bytes) {
-    const RecordBytes record = Encoded(RecordOf(std::string(value_bytes, 'v'), kB, 7));
+    const RecordBytes record = Encoded(RecordOf(std::string(value_bytes, 'v'), kB, Timestamp(7)));
     std::vector<std::string> row_keys;
     row_keys.reserve(1000);
     for (int i = 0; i < 1000; ++i) row_keys.push_back(RowKeyOf("k" + std::to_string(i)));
@@ -44,7 +44,7 @@ struct StreamsTest : NodeTest {
     size_t pages = 0;
     for (std::vector<Outbox::Send> asked = Sent(); !asked.empty() && pages < 50; asked = Sent(), ++pages) {
       const Row row = {*std::ranges::upper_bound(row_keys, PageOf(asked[0]).after), record};
-      Answer(kC, asked[0].message.op, peer::FetchPageReply{.rows = {row}, .cut = 200});
+      Answer(kC, asked[0].message.op, peer::FetchPageReply{.rows = {row}, .cut = Timestamp(200)});
       TickAfter(Millis(1));
     }
     return pages;
@@ -54,7 +54,7 @@ struct StreamsTest : NodeTest {
 TEST_F(StreamsTest, ARowThatTheScanDidNotFindIsNotLookedUp) {
   Begin();
   const Outbox::Send asked = Sent().at(0);
-  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, 7)));
+  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, Timestamp(7))));
   Step(PageRead{std::exchange(out.page_reads, {}).at(0), {.complete = true}});
   EXPECT_TRUE(out.reads.empty());
   ASSERT_EQ(out.commits.size(), 1U);
@@ -66,9 +66,9 @@ TEST_F(StreamsTest, AWriteThatEndsDuringTheScanIsNotOverwritten) {
   Begin();
   const Outbox::Send asked = Sent().at(0);
   const std::string row_key = KeyIn(asked);
-  Deliver(asked, row_key, Encoded(RecordOf("old", kB, 7)));
+  Deliver(asked, row_key, Encoded(RecordOf("old", kB, Timestamp(7))));
   const PageRequest scan = std::exchange(out.page_reads, {}).at(0);
-  const RecordBytes newer = Encoded(RecordOf("new", kB, 8));
+  const RecordBytes newer = Encoded(RecordOf("new", kB, Timestamp(8)));
   Answer(kB, 5, peer::StoreRow{.row_key = row_key, .record = newer});
   Commit();
   TickAfter(Millis(1));
@@ -81,7 +81,7 @@ TEST_F(StreamsTest, AWriteThatEndsDuringTheScanIsNotOverwritten) {
 TEST_F(StreamsTest, AScanThatFailedSaysNothingOfWhatIsThere) {
   Begin();
   const Outbox::Send asked = Sent().at(0);
-  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, 7)));
+  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, Timestamp(7))));
   Step(PageRead{std::exchange(out.page_reads, {}).at(0), {.code = absl::StatusCode::kDataLoss}});
   EXPECT_EQ(out.reads, std::vector{KeyIn(asked)});
 }
@@ -98,9 +98,10 @@ TEST_F(StreamsTest, OnlyAReplicaWithTheHighestCutIsAsked) {
 TEST_F(StreamsTest, APageThatTheCutOfAllHasOvertakenDoesNotCountAsFetched) {
   Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
   const Outbox::Send asked = Sent().at(0);
-  Answer(kB, 2, peer::Heartbeat{{.cut = 300, .gc_watermark = 300}, {.wall_ms = kWallMs}});
-  const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, 7))};
-  Answer(kC, asked.message.op, peer::FetchPageReply{.rows = {row}, .complete = true, .cut = 200});
+  Answer(kB, 2,
+         peer::Heartbeat{{.cut = Timestamp(300), .gc_watermark = Timestamp(300)}, {.wall_ms = kWallMs}});
+  const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, Timestamp(7)))};
+  Answer(kC, asked.message.op, peer::FetchPageReply{.rows = {row}, .complete = true, .cut = Timestamp(200)});
   Commit();
   ASSERT_FALSE(disk.contains(row.row_key));
   for (const MoveTask& task : node->refill().tasks()) EXPECT_EQ(task.progress.keys, 0U);
@@ -140,7 +141,8 @@ TEST_F(StreamsTest, ItsPlaceMovesOnlyPastRowsThatAreDurable) {
   out.refill.reset();
   Outbox::Send asked = Sent().at(0);
   for (const uint64_t page : {1U, 2U}) {
-    const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, CounterOfMillis(kWallMs) + page))};
+    const Row row = {KeyIn(asked),
+                     Encoded(RecordOf("v", kB, Timestamp(Timestamp::FromMillis(kWallMs).bits() + page)))};
     Step(FromPeer{kC, {1}, {asked.message.op, peer::FetchPageReply{.rows = {row}}}});
     TickAfter(Millis(1));
     asked = Sent().at(0);
@@ -155,9 +157,10 @@ TEST_F(StreamsTest, ItsPlaceMovesOnlyPastRowsThatAreDurable) {
 TEST_F(StreamsTest, TheRowsOfAPageShareTheirAnswersAndItEndsWithTheLastOne) {
   Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
   const Outbox::Send asked = Sent().at(0);
-  peer::FetchPageReply page = {.complete = true, .cut = 200};
+  peer::FetchPageReply page = {.complete = true, .cut = Timestamp(200)};
   for (int row = 0; row < 100; ++row)
-    page.rows.push_back({KeyIn(asked, "row-" + std::to_string(row) + "-"), Encoded(RecordOf("v", kB, 7))});
+    page.rows.push_back(
+        {KeyIn(asked, "row-" + std::to_string(row) + "-"), Encoded(RecordOf("v", kB, Timestamp(7)))});
   std::ranges::sort(page.rows, {}, &Row::row_key);
   Answer(kC, asked.message.op, std::move(page));
   ASSERT_EQ(out.commits.size(), 100U);
@@ -180,7 +183,8 @@ TEST_F(StreamsTest, TheRowsOfAPageShareTheirAnswersAndItEndsWithTheLastOne) {
 // A node that refills is left out: its sources slow down when clients wait.
 TEST_F(StreamsTest, StoresForClientsSetThePaceOfAFullReplicaOnly) {
   const auto rate_after_a_store = [&] {
-    Step(FromPeer{kB, {1}, {5, peer::StoreRow{RowKeyOf("k"), Encoded(RecordOf("v", kB, 7))}}, now.steady});
+    Step(FromPeer{
+        kB, {1}, {5, peer::StoreRow{RowKeyOf("k"), Encoded(RecordOf("v", kB, Timestamp(7)))}}, now.steady});
     Commit();
     TickAfter(Headroom::kWindow);
     return node->headroom().rate();

@@ -14,7 +14,7 @@ struct TransferPaceTest : testing::Test {
   Headroom headroom;
   TransferPace pace{headroom, kBound};
 
-  uint64_t Begin(Micros now) {
+  uint64_t Begin(Instant now) {
     peer::FetchPage page = {.rows_max = peer::FetchPage::kMovedRowsMax,
                             .bytes_max = peer::FetchPage::kBytesMax};
     pace.Begin(now, page);
@@ -26,37 +26,37 @@ struct TransferPaceTest : testing::Test {
 };
 
 TEST_F(TransferPaceTest, APageBooksItsLimitAndPaysForWhatItHolds) {
-  const uint64_t booked = Begin(Seconds(10));
-  EXPECT_EQ(pace.next_at(), Seconds(11));
-  pace.End(Seconds(10), booked, RowsOf(4, 10));
-  EXPECT_EQ(pace.next_at(), Millis(10'250)) << "a small row counts as 1 KiB";
-  pace.End(Seconds(20), Begin(Seconds(20)), RowsOf(1, 64 << 10));
-  EXPECT_EQ(pace.next_at(), Seconds(24)) << "what was not used is not saved up";
+  const uint64_t booked = Begin(Instant(Seconds(10)));
+  EXPECT_EQ(pace.next_at(), Instant(Seconds(11)));
+  pace.End(Instant(Seconds(10)), booked, RowsOf(4, 10));
+  EXPECT_EQ(pace.next_at(), Instant(Millis(10'250))) << "a small row counts as 1 KiB";
+  pace.End(Instant(Seconds(20)), Begin(Instant(Seconds(20))), RowsOf(1, 64 << 10));
+  EXPECT_EQ(pace.next_at(), Instant(Seconds(24))) << "what was not used is not saved up";
 }
 
 TEST_F(TransferPaceTest, AnotherBoundEndsWhatWasBookedAndSizesThePages) {
-  Begin(Seconds(10));
+  Begin(Instant(Seconds(10)));
   pace.SetBound(128 << 20);
-  EXPECT_EQ(pace.next_at(), Micros{});
-  EXPECT_EQ(Begin(Seconds(10)), 1U << 20);
+  EXPECT_EQ(pace.next_at(), Instant());
+  EXPECT_EQ(Begin(Instant(Seconds(10))), 1U << 20);
   pace.SetBound(0);
-  EXPECT_EQ(Begin(Seconds(10)), TransferPace::kPageCostMax);
+  EXPECT_EQ(Begin(Instant(Seconds(10))), TransferPace::kPageCostMax);
 }
 
 TEST_F(TransferPaceTest, TheMeasuredRateIsThatOfTheLastSeconds) {
   for (int second = 1; second <= 60; ++second)
-    pace.End(Seconds(second), 0, RowsOf(second <= 30 ? 100 : 10, 1));
-  EXPECT_EQ(pace.Measured(Seconds(60)), 10 * kRowCostMin);
-  EXPECT_EQ(pace.Measured(Seconds(70)), 0U);
+    pace.End(Instant(Seconds(second)), 0, RowsOf(second <= 30 ? 100 : 10, 1));
+  EXPECT_EQ(pace.Measured(Instant(Seconds(60))), 10 * kRowCostMin);
+  EXPECT_EQ(pace.Measured(Instant(Seconds(70))), 0U);
 }
 
 TEST_F(TransferPaceTest, ACompactionHardlyChangesTheMeasuredRateOfALongTransfer) {
   for (int second = 1; second <= 7200; ++second) {
     const bool stalls = second > 7140 && second <= 7160;
-    if (!stalls) pace.End(Seconds(second), 0, RowsOf(second <= 7140 ? 10 : 5, 1));
+    if (!stalls) pace.End(Instant(Seconds(second)), 0, RowsOf(second <= 7140 ? 10 : 5, 1));
   }
-  EXPECT_GE(pace.Measured(Seconds(7200)), 9 * kRowCostMin);
-  EXPECT_LT(pace.Measured(Seconds(7200)), 10 * kRowCostMin);
+  EXPECT_GE(pace.Measured(Instant(Seconds(7200))), 9 * kRowCostMin);
+  EXPECT_LT(pace.Measured(Instant(Seconds(7200))), 10 * kRowCostMin);
 }
 
 FromPeer RequestOf(NodeId node, OpId op, const std::string& end) {

@@ -9,15 +9,15 @@
 namespace gyre {
 
 struct ComparingNodeTest : NodeTest {
-  static constexpr uint64_t kNow = CounterOfMillis(kWallMs);
+  static constexpr Timestamp kNow = Timestamp::FromMillis(kWallMs);
   OpId said = 0;
 
   void BothSay(const peer::CutReport& report) {
     const peer::Heartbeat heartbeat = {report, {.wall_ms = node->TimeMs(now)}};
     for (const NodeId node : {kB, kC}) Step(FromPeer{node, {1}, {++said, heartbeat}});
   }
-  void Live(Micros time) {
-    for (Micros end = now.steady + time; now.steady < end;) {
+  void Live(Duration time) {
+    for (Instant end = now.steady + time; now.steady < end;) {
       now.steady = now.steady + Millis(100);
       now.wall_ms += 100;
       Tick();

@@ -22,20 +22,20 @@ struct ExchangeProof : ComparingNodeTest {
   void SetUp() override {
     cuts = {.confirmed = kNow};
     Restart(std::nullopt);
-    disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, kNow - 5));
+    disk[RowKeyOf("k")] = Encoded(RecordOf("v", kB, Timestamp(kNow.bits() - 5)));
     TickAfter(Seconds(6));  // what was under way is given up
     CompareAllEqual();
     BothSay({.ready = kNow, .confirmed = kNow});
     Live(Seconds(1));
     Sent();
-    ASSERT_EQ(cut_said.exchanged, 0u);
+    ASSERT_EQ(cut_said.exchanged, Timestamp());
   }
   void BeginRound() {
     TickAfter(Seconds(10));
     ASSERT_FALSE(out.sum_reads.empty());
   }
   // What the round that is under way proves when it ends.
-  uint64_t Proved() {
+  Timestamp Proved() {
     const uint64_t rounds = node->exchange().counters().rounds;
     while (node->exchange().counters().rounds == rounds) {
       TickAfter(Millis(500));
@@ -45,7 +45,7 @@ struct ExchangeProof : ComparingNodeTest {
     return cut_said.exchanged;
   }
   // B lacks the row, and answers so when it is sent it.
-  uint64_t ProvedWhenBAnswers(const peer::StoreReply& stored, const RecordBytes& returned = nullptr) {
+  Timestamp ProvedWhenBAnswers(const peer::StoreReply& stored, const RecordBytes& returned = nullptr) {
     bool sent = false;
     BeginRound();
     for (int look = 0; look < 2; ++look) {
@@ -92,12 +92,12 @@ TEST_F(ExchangeProof, AnAnswerThatCoversNothingIsNotAskedForAgain) {
 
 // B holds no cut yet, and offers a tombstone that A has collected. A refuses it, and lacks nothing.
 TEST_F(ExchangeProof, ARepairOnDemandIsNotRepeatedForACollectedTombstone) {
-  cuts = {.confirmed = 1000, .cut = 1000, .all = 1000};
+  cuts = {.confirmed = Timestamp(1000), .cut = Timestamp(1000), .all = Timestamp(1000)};
   Restart(std::nullopt);
   TickAfter(Seconds(6));
   CompareAllEqual();
   Record tombstone;
-  tombstone.seen.Add({{kB.value, 1}, 900});
+  tombstone.seen.Add({{kB.value, 1}, Timestamp(900)});
   const Row row = {RowKeyOf("gone"), Encoded(tombstone)};
   const Token token = TokenOf("gone");
   Step(RepairNow{Ticket{++tickets}, now.steady + Seconds(9), TokenRange{Token{token.value - 1}, token}});
@@ -128,14 +128,14 @@ TEST_F(ExchangeProof, WhenAllIsEqual) {
 TEST_F(ExchangeProof, WhenWhatWasLackedIsConfirmed) { EXPECT_EQ(ProvedWhenBAnswers({}), kNow); }
 
 TEST_F(ExchangeProof, NotWhenARowWasNotConfirmed) {
-  EXPECT_EQ(ProvedWhenBAnswers({.code = absl::StatusCode::kResourceExhausted}), 0u);
+  EXPECT_EQ(ProvedWhenBAnswers({.code = absl::StatusCode::kResourceExhausted}), Timestamp());
 }
 
 TEST_F(ExchangeProof, NotWhenARowIsBelowTheCutOfThePeer) {
-  EXPECT_EQ(ProvedWhenBAnswers({.code = absl::StatusCode::kOutOfRange}), 0u);
+  EXPECT_EQ(ProvedWhenBAnswers({.code = absl::StatusCode::kOutOfRange}), Timestamp());
 }
 
-TEST_F(ExchangeProof, NotWhenThePeerHoldsMore) { EXPECT_EQ(ProvedWhenBAnswers({.more = true}), 0u); }
+TEST_F(ExchangeProof, NotWhenThePeerHoldsMore) { EXPECT_EQ(ProvedWhenBAnswers({.more = true}), Timestamp()); }
 
 TEST_F(ExchangeProof, WhenWhatThePeerHoldsMoreIsStored) {
   EXPECT_EQ(ProvedWhenBAnswers({.more = true}, Encoded(RecordOf("newer", kB, kNow))), kNow);
@@ -144,19 +144,19 @@ TEST_F(ExchangeProof, WhenWhatThePeerHoldsMoreIsStored) {
 
 TEST_F(ExchangeProof, NotWhenWhatThePeerHoldsMoreIsRefused) {
   Step(StoreHealth{absl::ResourceExhaustedError("the disk is full")});
-  EXPECT_EQ(ProvedWhenBAnswers({.more = true}, Encoded(RecordOf("newer", kB, kNow))), 0u);
+  EXPECT_EQ(ProvedWhenBAnswers({.more = true}, Encoded(RecordOf("newer", kB, kNow))), Timestamp());
 }
 
 TEST_F(ExchangeProof, NotWhenAPeerIsAway) {
   Step(PeerDown{kC});
   BeginRound();
-  EXPECT_EQ(Proved(), 0u);
+  EXPECT_EQ(Proved(), Timestamp());
 }
 
 TEST_F(ExchangeProof, NotWhenAPeerGoesAway) {
   BeginRound();
   Step(PeerDown{kB});
-  EXPECT_EQ(Proved(), 0u);
+  EXPECT_EQ(Proved(), Timestamp());
 }
 
 TEST_F(ExchangeProof, NotWhenAPeerDoesNotAnswer) {
@@ -164,7 +164,7 @@ TEST_F(ExchangeProof, NotWhenAPeerDoesNotAnswer) {
   Compare([&](const Outbox::Send& send) {
     if (send.to == kB) Answer(kB, send.message.op, peer::CompareSumsReply{});
   });
-  EXPECT_EQ(Proved(), 0u);
+  EXPECT_EQ(Proved(), Timestamp());
 }
 
 TEST_F(ExchangeProof, NotWhenAPeerFills) {
@@ -174,7 +174,7 @@ TEST_F(ExchangeProof, NotWhenAPeerFills) {
     Answer(send.to, send.message.op, peer::CompareSumsReply{.filling = send.to == kC});
   });
   Live(Seconds(2));
-  EXPECT_EQ(cut_said.exchanged, 0u);
+  EXPECT_EQ(cut_said.exchanged, Timestamp());
 }
 
 TEST_F(ExchangeProof, WhatIsNoLongerSharedIsNotComparedAnyMore) {

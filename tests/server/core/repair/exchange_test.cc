@@ -46,7 +46,7 @@ class Replicas {
   void Put(NodeId id, int key, const Record& record, uint32_t keyspace = 1) {
     sides_[id].rows[KeyOf(key, keyspace)] = Encoded(record);
   }
-  Micros now() const { return now_; }
+  Instant now() const { return now_; }
   const Rows& rows(NodeId id) { return sides_[id].rows; }
   bool filling(NodeId id) { return sides_[id].node->replica().refilling(); }
   const Exchange& exchange(NodeId id) { return sides_[id].node->exchange(); }
@@ -61,7 +61,7 @@ class Replicas {
   void DoubtSums(NodeId id, bool doubt) { sides_[id].in_doubt = doubt; }
   // As where a write is always in flight: the sums of `id` have a row that no page shows.
   void KeepInFlight(NodeId id, int key, uint32_t keyspace = 1) {
-    sides_[id].in_flight[KeyOf(key, keyspace)] = Encoded(RecordOf("v", id, 1));
+    sides_[id].in_flight[KeyOf(key, keyspace)] = Encoded(RecordOf("v", id, Timestamp(1)));
   }
 
   // Until node A, which compares with all others, ended `rounds` rounds more.
@@ -83,9 +83,9 @@ class Replicas {
     for (int steps = 0; !done(); ++steps) {
       ASSERT_LT(steps, 100'000) << "it does not end";
       if (to_step_.empty()) {
-        std::optional<Micros> next;
+        std::optional<Instant> next;
         for (const auto& [id, side] : sides_) {
-          const std::optional<Micros> deadline = side.node->next_deadline();
+          const std::optional<Instant> deadline = side.node->next_deadline();
           if (deadline) next = next ? std::min(*next, *deadline) : deadline;
         }
         now_ = std::max(now_, *next);
@@ -110,7 +110,8 @@ class Replicas {
   };
 
   struct Now Now() const {
-    return {.steady = now_, .wall_ms = 1'000'000 + static_cast<uint64_t>(now_.value / 1000)};
+    return {.steady = now_,
+            .wall_ms = 1'000'000 + static_cast<uint64_t>(now_.time_since_epoch().count() / 1000)};
   }
 
   void Step(NodeId id, Input input) {
@@ -184,7 +185,7 @@ class Replicas {
   }
 
   std::shared_ptr<const View> view_;
-  Micros now_ = Seconds(1);
+  Instant now_{Seconds(1)};
   std::map<NodeId, Side> sides_;
   std::deque<std::pair<NodeId, Input>> to_step_;
   std::vector<Outbox::Reply> replies_;
@@ -193,8 +194,8 @@ class Replicas {
 TEST(Exchange, SendsNothingBetweenEqualReplicas) {
   Replicas pair({kA, kB});
   for (int key = 0; key < 200; ++key) {
-    pair.Put(kA, key, RecordOf("same", kA, 100));
-    pair.Put(kB, key, RecordOf("same", kA, 100));
+    pair.Put(kA, key, RecordOf("same", kA, Timestamp(100)));
+    pair.Put(kB, key, RecordOf("same", kA, Timestamp(100)));
   }
   pair.Rounds(2);
   EXPECT_EQ(pair.sent(), 0u);
@@ -206,13 +207,13 @@ TEST(Exchange, SendsNothingBetweenEqualReplicas) {
 TEST(Exchange, SendsEachRecordThatDiffersOnceAndToTheSideThatLacksIt) {
   Replicas pair({kA, kB});
   for (int key = 0; key < 300; ++key) {
-    pair.Put(kA, key, RecordOf("old", kA, 100));
-    pair.Put(kB, key, RecordOf("old", kA, 100));
+    pair.Put(kA, key, RecordOf("old", kA, Timestamp(100)));
+    pair.Put(kB, key, RecordOf("old", kA, Timestamp(100)));
   }
-  for (int key = 0; key < 10; ++key) pair.Put(kA, key, RecordOf("new", kA, 200));      // newer at A
-  for (int key = 10; key < 20; ++key) pair.Put(kB, key, RecordOf("new", kA, 200));     // newer at B
-  for (int key = 300; key < 307; ++key) pair.Put(kA, key, RecordOf("only", kA, 300));  // only at A
-  for (int key = 307; key < 314; ++key) pair.Put(kB, key, RecordOf("only", kB, 300));  // only at B
+  for (int key = 0; key < 10; ++key) pair.Put(kA, key, RecordOf("new", kA, Timestamp(200)));   // newer at A
+  for (int key = 10; key < 20; ++key) pair.Put(kB, key, RecordOf("new", kA, Timestamp(200)));  // newer at B
+  for (int key = 300; key < 307; ++key) pair.Put(kA, key, RecordOf("only", kA, Timestamp(300)));  // only at A
+  for (int key = 307; key < 314; ++key) pair.Put(kB, key, RecordOf("only", kB, Timestamp(300)));  // only at B
   pair.Rounds(3);
   EXPECT_EQ(pair.sent(), 34u);
   EXPECT_EQ(pair.rows(kA).size(), 314u);
@@ -223,8 +224,8 @@ TEST(Exchange, SendsEachRecordThatDiffersOnceAndToTheSideThatLacksIt) {
 
 TEST(Exchange, ConcurrentVersionsEndUpOnBothSides) {
   Replicas pair({kA, kB});
-  pair.Put(kA, 1, RecordOf("a", kA, 100));
-  pair.Put(kB, 1, RecordOf("b", kB, 200));
+  pair.Put(kA, 1, RecordOf("a", kA, Timestamp(100)));
+  pair.Put(kB, 1, RecordOf("b", kB, Timestamp(200)));
   pair.Rounds(3);
   const RecordBytes a = pair.rows(kA).begin()->second;
   EXPECT_EQ(*a, *pair.rows(kB).begin()->second);
@@ -234,7 +235,7 @@ TEST(Exchange, ConcurrentVersionsEndUpOnBothSides) {
 
 TEST(Exchange, ASumInDoubtProvesNothingAndMovesNothing) {
   Replicas pair({kA, kB});
-  pair.Put(kA, 1, RecordOf("a", kA, 100));
+  pair.Put(kA, 1, RecordOf("a", kA, Timestamp(100)));
   pair.DoubtSums(kB, true);
   pair.Rounds(2);
   EXPECT_EQ(pair.sent(), 0u);
@@ -252,7 +253,7 @@ TEST(Exchange, TwoPeersNeverSendAReplicaTheSameRecord) {
     for (int key = 0; key < 300; ++key) {
       for (const NodeId id : {kA, kB, kC}) {
         const bool missed = id == behind && key < 20;
-        all.Put(id, key, missed ? RecordOf("old", kA, 100) : RecordOf("new", kA, 200));
+        all.Put(id, key, missed ? RecordOf("old", kA, Timestamp(100)) : RecordOf("new", kA, Timestamp(200)));
       }
     }
     all.Rounds(4);
@@ -270,7 +271,7 @@ TEST(Exchange, AFillingReplicaIsSentEachRecordOnce) {
     Replicas all({kA, kB, kC}, filling);
     for (int key = 0; key < 300; ++key) {
       for (const NodeId id : {kA, kB, kC}) {
-        if (id != filling) all.Put(id, key, RecordOf("value", kA, 100));
+        if (id != filling) all.Put(id, key, RecordOf("value", kA, Timestamp(100)));
       }
     }
     all.Rounds(6);
@@ -282,9 +283,9 @@ TEST(Exchange, AFillingReplicaIsSentEachRecordOnce) {
 
 TEST(Exchange, ARefillNeedsNoSpaceOnItsSources) {
   Replicas all({kA, kB, kC}, kA);
-  all.Put(kB, 1, RecordOf("missed", kB, 100));
-  all.Put(kB, 2, RecordOf("tea", kB, 100));
-  all.Put(kC, 2, RecordOf("milk", kC, 50));
+  all.Put(kB, 1, RecordOf("missed", kB, Timestamp(100)));
+  all.Put(kB, 2, RecordOf("tea", kB, Timestamp(100)));
+  all.Put(kC, 2, RecordOf("milk", kC, Timestamp(50)));
   all.FillDisk(kC);
   all.Rounds(6);
   EXPECT_FALSE(all.filling(kA));
@@ -297,7 +298,7 @@ TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
   Layout layout = ThreeNodes()->layout;
   layout.keyspaces.front().partition.until = "/";
   Replicas all({kA, kB, kC}, kA, *MakeView(layout));
-  all.Put(kB, 1, RecordOf("value", kB, 100));
+  all.Put(kB, 1, RecordOf("value", kB, Timestamp(100)));
   all.KeepInFlight(kA, 1);
   all.Rounds(3);
   EXPECT_EQ(all.rows(kA).size(), 1u);
@@ -306,7 +307,7 @@ TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
 
 TEST(Exchange, AHotKeyDoesNotKeepAReplicaFilling) {
   Replicas all({kA, kB, kC}, kA);
-  all.Put(kB, 1, RecordOf("value", kB, 100));
+  all.Put(kB, 1, RecordOf("value", kB, Timestamp(100)));
   all.KeepInFlight(kA, 1);
   all.Rounds(3);
   EXPECT_EQ(all.rows(kA).size(), 1u);
@@ -318,7 +319,7 @@ TEST(Exchange, AllRangesWaitForTheirSecondLookTogether) {
   for (size_t i = 0; i < keyspaces.size(); ++i) keyspaces[i].name = std::to_string(i);
   Replicas pair({kA, kB}, {}, ThreeNodes(keyspaces));
   for (uint32_t keyspace = 1; keyspace <= 21; ++keyspace) pair.KeepInFlight(kA, 1, keyspace);
-  const Micros begun = pair.now();
+  const Instant begun = pair.now();
   pair.Rounds(1);
   EXPECT_EQ(pair.exchange(kA).unequal(), 2 * 21u);
   EXPECT_EQ(pair.now() - begun, RangeSurvey::kSecondLook);
@@ -331,7 +332,7 @@ TEST(Exchange, AReplicaThatIsAheadSendsEachOtherOneCopy) {
     for (int key = 0; key < 300; ++key) {
       for (const NodeId id : {kA, kB, kC}) {
         const bool news = id == ahead && key < 20;
-        all.Put(id, key, news ? RecordOf("new", kA, 200) : RecordOf("old", kA, 100));
+        all.Put(id, key, news ? RecordOf("new", kA, Timestamp(200)) : RecordOf("old", kA, Timestamp(100)));
       }
     }
     all.Rounds(4);
@@ -346,7 +347,7 @@ TEST(Exchange, ARangeThatIsAskedForIsMadeEqualAndNoOther) {
   const TokenRange half = {Token{uint64_t{1} << 62}, Token{uint64_t{3} << 62}};
   uint64_t within = 0;
   for (int key = 0; key < 300; ++key) {
-    all.Put(kA, key, RecordOf("value", kA, 100));
+    all.Put(kA, key, RecordOf("value", kA, Timestamp(100)));
     if (half.Contains(TokenOfKey(key))) ++within;
   }
   EXPECT_EQ(all.Repair(kA, half), absl::OkStatus());
@@ -358,17 +359,17 @@ TEST(Exchange, ARangeThatIsAskedForIsMadeEqualAndNoOther) {
 
 // Each side has what the other lacks, so that the first comparison leaves something.
 TEST(Exchange, ARangeWithSiblingsOnBothSidesIsMadeEqual) {
-  for (const uint64_t of_b : {90, 110}) {
+  for (const Timestamp of_b : {Timestamp(90), Timestamp(110)}) {
     Replicas all({kA, kB, kC});
     all.Rounds(2);
     for (int key = 0; key < 30; ++key) {
-      all.Put(kA, key, RecordOf("a", kA, 100));
+      all.Put(kA, key, RecordOf("a", kA, Timestamp(100)));
       all.Put(kB, key, RecordOf("b", kB, of_b));
     }
     EXPECT_EQ(all.Repair(kA, kWholeRing), absl::OkStatus());
     EXPECT_EQ(all.Repair(kB, kWholeRing), absl::OkStatus());
     for (const auto& [row_key, record] : all.rows(kA)) {
-      for (const NodeId id : {kB, kC}) EXPECT_EQ(*all.rows(id).at(row_key), *record) << of_b;
+      for (const NodeId id : {kB, kC}) EXPECT_EQ(*all.rows(id).at(row_key), *record) << of_b.bits();
     }
   }
 }
@@ -393,7 +394,7 @@ TEST(Exchange, ARangeAroundTheLastTokenIsMadeEqual) {
   for (int key = 0; before == 0 || behind == 0; ++key) {
     if (!around.Contains(TokenOfKey(key))) continue;
     ++(TokenOfKey(key).value >= kHalf ? before : behind);
-    all.Put(pair[0], key, RecordOf("value", kA, 100), view->Keyspace("pairs")->id);
+    all.Put(pair[0], key, RecordOf("value", kA, Timestamp(100)), view->Keyspace("pairs")->id);
   }
   EXPECT_EQ(all.Repair(pair[0], around), absl::OkStatus());
   EXPECT_EQ(all.rows(pair[1]).size(), before + behind);
@@ -402,7 +403,8 @@ TEST(Exchange, ARangeAroundTheLastTokenIsMadeEqual) {
 TEST(Exchange, ARangeIsRefusedBeforeThereIsALayout) {
   Node node(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt));
   Outbox out;
-  node.Step({.steady = Seconds(1), .wall_ms = 1000}, RepairNow{Ticket{1}, Seconds(9), kWholeRing}, out);
+  node.Step({.steady = Instant(Seconds(1)), .wall_ms = 1000},
+            RepairNow{Ticket{1}, Instant(Seconds(9)), kWholeRing}, out);
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_TRUE(absl::IsUnavailable(out.replies[0].result.status));
 }
@@ -410,7 +412,7 @@ TEST(Exchange, ARangeIsRefusedBeforeThereIsALayout) {
 TEST(Exchange, WhoAsksForARangeHearsThatAReplicaIsAway) {
   Replicas pair({kA, kB});
   pair.Rounds(2);
-  for (int key = 0; key < 30; ++key) pair.Put(kB, key, RecordOf("value", kA, 100));
+  for (int key = 0; key < 30; ++key) pair.Put(kB, key, RecordOf("value", kA, Timestamp(100)));
   EXPECT_TRUE(absl::IsUnavailable(pair.Repair(kA, kWholeRing)));
   EXPECT_EQ(pair.rows(kA).size(), 30u);  // all the same
 }
@@ -430,8 +432,10 @@ TEST(Exchange, HashesAreOfWhatDiffersOnly) {
   for (const int differences : {0, 1, 100}) {
     Replicas pair({kA, kB});
     for (int key = 0; key < kKeys; ++key) {
-      pair.Put(kA, key, RecordOf("same", kA, 100));
-      pair.Put(kB, key, key < differences ? RecordOf("new", kA, 200) : RecordOf("same", kA, 100));
+      pair.Put(kA, key, RecordOf("same", kA, Timestamp(100)));
+      pair.Put(
+          kB, key,
+          key < differences ? RecordOf("new", kA, Timestamp(200)) : RecordOf("same", kA, Timestamp(100)));
     }
     pair.Rounds(2);
     const ExchangeCounters& counters = pair.exchange(kA).counters();

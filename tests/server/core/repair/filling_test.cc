@@ -23,7 +23,7 @@ struct FillingTest : NodeTest {
   std::set<NodeId> CompareAll() {
     std::set<NodeId> asked;
     // The question that was under way when the test began is given up first.
-    for (const Micros wait : {Seconds(6), Seconds(2)}) {
+    for (const Duration wait : {Seconds(6), Seconds(2)}) {
       TickAfter(wait);
       for (std::vector<Outbox::Send> questions = Questions(); !questions.empty(); questions = Questions()) {
         for (const Outbox::Send& question : questions) {
@@ -45,7 +45,7 @@ TEST_F(FillingTest, ItAnswersNoReads) {
 }
 
 TEST_F(FillingTest, ItTakesWrites) {
-  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 7))});
+  Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(7)))});
   Commit();
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kOk);
 }
@@ -57,7 +57,8 @@ TEST_F(FillingTest, ItReadsAQuorumOfTheOthersBeforeItCoordinates) {
   ASSERT_EQ(fetches.size(), 2u);
   for (const Outbox::Send& fetch : fetches) {
     ASSERT_TRUE(std::holds_alternative<peer::FetchRow>(fetch.message.body));
-    Answer(fetch.to, fetch.message.op, peer::FetchReply{.record = Encoded(RecordOf("old", kB, 7))});
+    Answer(fetch.to, fetch.message.op,
+           peer::FetchReply{.record = Encoded(RecordOf("old", kB, Timestamp(7)))});
   }
   Commit();
   const Record record = OnDisk("k");

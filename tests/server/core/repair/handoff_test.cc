@@ -150,11 +150,11 @@ TEST_F(HandoffTest, AHintThatGrewSinceItWasSentStays) {
     Commit();
   };
   Step(PeerDown{kC});
-  keep(5, Encoded(RecordOf("v", kB, 7)));
+  keep(5, Encoded(RecordOf("v", kB, Timestamp(7))));
   Step(PeerUp{kC});
   TickAfter(Millis(1));
   const Outbox::Send delivery = Delivery();
-  const RecordBytes newer = Encoded(RecordOf("newer", kB, 8));
+  const RecordBytes newer = Encoded(RecordOf("newer", kB, Timestamp(8)));
   keep(6, newer);
   Answer(kC, delivery.message.op, peer::StoreReply{});
   Commit();
@@ -181,7 +181,7 @@ TEST_F(HandoffTest, HintsOfAnEarlierLifeAreCountedAndDelivered) {
 }
 
 TEST_F(HandoffTest, AFallbackAnswersReadsWithWhatItHoldsAndElseThatItHoldsNothing) {
-  const RecordBytes record = Encoded(RecordOf("v", kB, 7));
+  const RecordBytes record = Encoded(RecordOf("v", kB, Timestamp(7)));
   Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = record, .hint_for = kC});
   Commit();
   EXPECT_EQ(*HintFor(kC), *record);
@@ -194,7 +194,7 @@ TEST_F(HandoffTest, AFallbackAnswersReadsWithWhatItHoldsAndElseThatItHoldsNothin
 }
 
 TEST_F(HandoffTest, AHintForThisNodeOrAStrangerIsRefused) {
-  const RecordBytes record = Encoded(RecordOf("v", kB, 7));
+  const RecordBytes record = Encoded(RecordOf("v", kB, Timestamp(7)));
   for (const NodeId node : {kA, NodeId{99}}) {
     Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = record, .hint_for = node});
     EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kInvalidArgument);
@@ -211,7 +211,8 @@ TEST_F(HandoffTest, OverTheLimitNewHintsAreRefusedAndCounted) {
   limits.hint_bytes = 0;
   Restart(std::nullopt);
   Answer(kB, 5,
-         peer::StoreRow{.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, 7)), .hint_for = kC});
+         peer::StoreRow{
+             .row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, Timestamp(7))), .hint_for = kC});
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(node->replica().hints().refused(), 1u);
   EXPECT_TRUE(node_hints().empty());
@@ -231,7 +232,7 @@ TEST_F(HandoffTest, NearTheReserveOfTheDiskHintsAreRefusedAndWritesGoOn) {
 }
 
 TEST_F(HandoffTest, WhatIsOnItsWayToDiskAndWhatGrowsCountTowardTheLimit) {
-  const RecordBytes record = Encoded(RecordOf(std::string(100, 'v'), kB, 7));
+  const RecordBytes record = Encoded(RecordOf(std::string(100, 'v'), kB, Timestamp(7)));
   limits.hint_bytes = 200;
   Restart(std::nullopt);
   Answer(kB, 5, peer::StoreRow{.row_key = RowKeyOf("k"), .record = record, .hint_for = kC});
@@ -240,11 +241,11 @@ TEST_F(HandoffTest, WhatIsOnItsWayToDiskAndWhatGrowsCountTowardTheLimit) {
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kResourceExhausted);
   Commit();
   Sent();
-  const RecordBytes larger = Encoded(RecordOf(std::string(200, 'v'), kB, 8));
+  const RecordBytes larger = Encoded(RecordOf(std::string(200, 'v'), kB, Timestamp(8)));
   Answer(kB, 7, peer::StoreRow{.row_key = RowKeyOf("k"), .record = larger, .hint_for = kC});
   EXPECT_EQ(std::get<peer::StoreReply>(Sent().at(0).message.body).code, absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(*HintFor(kC), *record);
-  const RecordBytes smaller = Encoded(RecordOf("v", kB, 9));
+  const RecordBytes smaller = Encoded(RecordOf("v", kB, Timestamp(9)));
   Answer(kB, 8, peer::StoreRow{.row_key = RowKeyOf("k"), .record = smaller, .hint_for = kC});
   Commit();
   EXPECT_EQ(*HintFor(kC), *smaller) << "what shrinks always fits";
@@ -253,10 +254,10 @@ TEST_F(HandoffTest, WhatIsOnItsWayToDiskAndWhatGrowsCountTowardTheLimit) {
 // A vector entry claims everything of an actor: who forgets some of its own may not go on under that name.
 TEST_F(HandoffTest, AHintWithOwnDotsEndsTheActorWhenItGoes) {
   const Actor before = node->replica().clock().actor();
-  Record record = RecordOf("v", kB, 7);
+  Record record = RecordOf("v", kB, Timestamp(7));
   record = Merge(record, [&] {
     Record own;
-    ApplyPut(own, {.dot = {before, 9}, .value = "mine"}, nullptr);
+    ApplyPut(own, {.dot = {before, Timestamp(9)}, .value = "mine"}, nullptr);
     return own;
   }());
   disk[HintKeyOf(kC)] = Encoded(record);

@@ -25,7 +25,7 @@ struct ExpectedHintsTest : testing::Test, TurnOfA {
   }
 
   ExpectedHints expected;
-  Micros time = Seconds(100);
+  Instant time{Seconds(100)};
 };
 
 TEST_F(ExpectedHintsTest, LastsUntilTenSecondsAfterTheLastHint) {

@@ -11,8 +11,9 @@ namespace {
 class ReplicaStateTest : public testing::Test {
  protected:
   static constexpr NodeId kSelf{1};
-  static constexpr CutMarks kVouched = {.cut = 10, .all = 10, .vouched = 10};
-  static constexpr CutMarks kNotVouched = {.cut = 10, .all = 10, .vouched = 9};
+  static constexpr CutMarks kVouched = {.cut = Timestamp(10), .all = Timestamp(10), .vouched = Timestamp(10)};
+  static constexpr CutMarks kNotVouched = {
+      .cut = Timestamp(10), .all = Timestamp(10), .vouched = Timestamp(9)};
 
   static KeySpans Range() { return KeySpans(std::vector{KeySpan{"c", "f"}}); }
   static std::shared_ptr<const View> ViewOf(const std::vector<uint64_t>& ids, uint64_t fence) {
@@ -126,9 +127,9 @@ TEST_F(ReplicaStateTest, AMissedCutShowsARollbackOnlyOnAMemberWithTheSendersLayo
   ReplicaState state(/*refilling=*/false, kVouched, {});
   state.OnFirstLayout(turn_, /*restarted=*/true);
   EXPECT_FALSE(state.CheckRollback(turn_, /*senders_epoch=*/2, /*missed_cut=*/true));
-  state.OnTick(Millis(4999));
+  state.OnTick(Instant(Millis(4999)));
   EXPECT_EQ(state.rollback(), RollbackCheck::kWaiting);
-  state.OnTick(Seconds(5));
+  state.OnTick(Instant(Seconds(5)));
   EXPECT_EQ(state.rollback(), RollbackCheck::kTimedOut);
   Adopt(state, {.view = ViewOf({2, 3}, 0)});
   Adopt(state, {.view = ViewOf({1, 2, 3}, 0)});

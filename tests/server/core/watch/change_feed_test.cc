@@ -7,7 +7,7 @@ namespace {
 
 struct ChangeFeedTest : NodeTest {
   void SetUp() override {
-    cuts = {.confirmed = 1000, .cut = 1000, .all = 1000};
+    cuts = {.confirmed = Timestamp(1000), .cut = Timestamp(1000), .all = Timestamp(1000)};
     NodeTest::SetUp();
   }
   // The one reply, whose position is kept.
@@ -27,11 +27,11 @@ struct ChangeFeedTest : NodeTest {
     call.wait_ms = 60'000;
     Call(std::move(call), Seconds(60));
   }
-  void Arrives(const std::string& key, uint64_t counter = 5000, uint32_t keyspace = kDefault) {
+  void Arrives(const std::string& key, Timestamp counter = Timestamp(5000), uint32_t keyspace = kDefault) {
     Answer(kB, 0,
            peer::StoreRow{.row_key = MakeRowKey(keyspace, TokenOf(key).value, key),
                           .record = Encoded(RecordOf("v", kB, counter)),
-                          .cut = 1000,
+                          .cut = Timestamp(1000),
                           .repair = true});
   }
   WatchNumbers numbers() const { return node->feed().numbers(); }
@@ -59,8 +59,9 @@ TEST_F(ChangeFeedTest, ARepairedRowIsListedOnceAndOnlyWhenReadsSeeIt) {
   Arrives("cart");
   Arrives("cart");
   Answer(kB, 0,
-         peer::StoreRow{
-             .row_key = RowKeyOf("hint"), .record = Encoded(RecordOf("v", kB, 5000)), .hint_for = kC});
+         peer::StoreRow{.row_key = RowKeyOf("hint"),
+                        .record = Encoded(RecordOf("v", kB, Timestamp(5000))),
+                        .hint_for = kC});
   EXPECT_EQ(Ask(), "OK changed:");
   Commit();
   EXPECT_EQ(Ask(), "OK changed: cart");
@@ -68,15 +69,17 @@ TEST_F(ChangeFeedTest, ARepairedRowIsListedOnceAndOnlyWhenReadsSeeIt) {
 
 TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
   Ask();
-  Arrives("healed", 900);
+  Arrives("healed", Timestamp(900));
   Commit();
   EXPECT_EQ(Ask(), "OK changed: healed");
   filling = true;
   Restart(std::nullopt);
-  Answer(kB, 0,
-         peer::Heartbeat{{.confirmed = 1000, .cut = 1000, .gc_watermark = 1000}, {.wall_ms = kWallMs}});
+  Answer(
+      kB, 0,
+      peer::Heartbeat{{.confirmed = Timestamp(1000), .cut = Timestamp(1000), .gc_watermark = Timestamp(1000)},
+                      {.wall_ms = kWallMs}});
   Ask();
-  Arrives("old", 900);
+  Arrives("old", Timestamp(900));
   Arrives("new");
   Commit();
   ASSERT_EQ(OnDisk("old").versions.size(), 1u);
@@ -86,14 +89,16 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
 TEST_F(ChangeFeedTest, AnOldRowIsListedInARangeThatIsRefilledAlready) {
   filling = true;
   Restart(std::nullopt);
-  Answer(kB, 0,
-         peer::Heartbeat{{.confirmed = 1000, .cut = 1000, .gc_watermark = 1000}, {.wall_ms = kWallMs}});
+  Answer(
+      kB, 0,
+      peer::Heartbeat{{.confirmed = Timestamp(1000), .cut = Timestamp(1000), .gc_watermark = Timestamp(1000)},
+                      {.wall_ms = kWallMs}});
   // This stands in for the anti-entropy round that would finish the range.
   const KeySpan range = {RowKeyOf("served"), RowKeyOf("served") + "~"};
   const_cast<Replica&>(node->replica()).state().OnRangesRefilled(KeySpans(std::vector{range}));
   Ask();
-  Arrives("served", 900);
-  Arrives("unserved", 900);
+  Arrives("served", Timestamp(900));
+  Arrives("unserved", Timestamp(900));
   Commit();
   EXPECT_EQ(Ask(), "OK changed: served");
 }
@@ -102,10 +107,11 @@ TEST_F(ChangeFeedTest, AValueThatARefillDropsIsListedAlsoAfterItsEnd) {
   RequestRouter router(kOp);
   ChangeFeed feed(node->replica(), node->clock(), limits.watch_bytes, kA, kOp, router);
   TurnOfA of_a;
-  feed.Ask(of_a.turn, {.id = 1}, {}, Seconds(2));
+  feed.Ask(of_a.turn, {.id = 1}, {}, Instant(Seconds(2)));
   Committed batch;
-  batch.rows.push_back(
-      {.row_key = RowKeyOf("cart"), .before = Encoded(RecordOf("v", kB, 900)), .cause = RowCause::kVetted});
+  batch.rows.push_back({.row_key = RowKeyOf("cart"),
+                        .before = Encoded(RecordOf("v", kB, Timestamp(900))),
+                        .cause = RowCause::kVetted});
   feed.Committed(of_a.turn, batch);
   EXPECT_EQ(feed.numbers().entries, 1u);
 }
@@ -162,7 +168,7 @@ TEST_F(ChangeFeedTest, TheLongestListLosesItsOldestEntries) {
   Heard();
   const std::string of_quiet = std::exchange(position, "");
   Ask();
-  Arrives("rare", 5000, kDefault + 1);
+  Arrives("rare", Timestamp(5000), kDefault + 1);
   for (int i = 1000; i < 1010; ++i) Arrives(std::to_string(i));
   Commit();
   EXPECT_EQ(numbers().bytes, 80u);
