@@ -157,6 +157,7 @@ struct Choice : testing::Test {
       node.add_tokens(i);
     }
     Follow();
+    for (const PeerId id : {kA, kB, kC}) book[id].favour = uint64_t{4 - id} << 60;  // So does this client.
   }
   void Follow() { ASSERT_TRUE(routes.Follow(topology, "")); }
   // The nodes in the order in which a call would try them.
