@@ -108,7 +108,8 @@ class Api(ClusterTest):
                     self.assertEqual(taken(self.ask(400, method.upper(), full, Gyre_Unknown="1")), headers)
 
     def test_the_openapi_file_has_no_aliases(self):
-        self.assertEqual([event for event in yaml.parse(read("client/gateways/http/openapi.yaml")) if isinstance(event, yaml.AliasEvent)], [])
+        events = yaml.parse(read("client/gateways/http/openapi.yaml"))
+        self.assertEqual([event for event in events if isinstance(event, yaml.AliasEvent)], [])
 
     def test_all_bytes_survive_in_keys_and_values(self):
         self.cluster.create_keyspace("bytes", n=3)
