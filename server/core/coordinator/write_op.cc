@@ -365,9 +365,8 @@ void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
   if (*action == RetryAction::kKeepRecord) return ReplicateEarlierAttempt(turn, base);
   const std::optional<Timestamp> bound =
       FloorOfRetry(request_, base.record, turn.time_ms, env().limits.drift_ms);
-  // Any other put leaves its write id in the record, which also stops the earlier attempt.
-  if (!bound && request_.is_plain()) return Refuse(turn, FloorTooHigh(w()));
-  AddVersion(turn, base, bound.value_or(Timestamp()));
+  if (!bound) return Refuse(turn, FloorTooHigh(w()));
+  AddVersion(turn, base, *bound);
 }
 
 // Adds a value from a backup, with a timestamp below that of any live write (replica/restored.h). If the key

@@ -12,7 +12,8 @@
 // timestamp limits of its earlier attempts, so that none of these can undo a later write.
 //
 // A put with a context is not applied again if its value is still there, or if any replica has seen a write
-// with a context replace it. The record then keeps its write id, which also stops delayed attempts.
+// with a context replace it. The record then keeps its write id, which stops delayed attempts until the
+// stable cut has passed. By then their timestamp limits stop them.
 //
 // Pure functions. Times are in milliseconds since 1970.
 #pragma once

@@ -123,10 +123,10 @@ TEST_F(FailoverPolicyTest, TheRetryOfAnOrderedWriteIsAboveTheLimitWithoutWaiting
   EXPECT_EQ(del->history().retry_at(), now + 250ms);
 }
 
-TEST_F(FailoverPolicyTest, DuringAnUpgradeAWriteNeedsAContextToLeaveAtOnce) {
+TEST_F(FailoverPolicyTest, WithoutOrderedWritesOnlyADeleteWithAContextLeavesAtOnce) {
   EXPECT_EQ(Stay(GetRequest{}), kHungAfterMs);
-  EXPECT_EQ(Stay(PutRequest{.context = "seen"}), kHungAfterMs);
   EXPECT_EQ(Stay(DeleteRequest{.context = "seen"}), kHungAfterMs);
+  EXPECT_EQ(Stay(PutRequest{.context = "seen"}), 160);
   EXPECT_EQ(Stay(PutRequest{}), 160);
   EXPECT_EQ(Stay(DeleteRequest{}, 6s), 6000);
 }
@@ -258,7 +258,8 @@ TEST_F(FailoverPolicyTest, AfterAPauseOfTheClientTheOrderOfTheAnswersDoesNotMatt
 }
 
 TEST_F(FailoverPolicyTest, ALargeValueGetsTimeForItsTransfer) {
-  EXPECT_EQ(Stay(PutRequest{.context = "seen"}, 6s, 1'000'000), 1000);
+  conditions.keyspace = KeyspaceKind::kLinearizable;
+  EXPECT_EQ(Stay(PutRequest{}, 6s, 1'000'000), 1000);
 }
 
 TEST_F(FailoverPolicyTest, ButItDoesNotHoldUpShortCalls) {

@@ -19,7 +19,7 @@ struct ClientStatistics;
 // Times in milliseconds are the cluster's. It belongs to the transport while an attempt is outstanding, and
 // otherwise to the call.
 struct AttemptHistory {
-  // How far ahead the limit of a plain write usually is. A retry's timestamp is at most this far in the
+  // How far ahead the limit of a put or delete usually is. A retry's timestamp is at most this far in the
   // future.
   static constexpr std::chrono::milliseconds kPlainWindow{250};
 

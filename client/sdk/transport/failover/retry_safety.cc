@@ -28,8 +28,7 @@ RetrySafety RetrySafetyOf(const Request& request, const WriteConditions& conditi
   if (conditions.keyspace == KeyspaceKind::kLinearizable || IsConditionalWrite(request)) return kSafe;
   const auto* const put = std::get_if<PutRequest>(&request);
   const auto* const del = std::get_if<DeleteRequest>(&request);
-  const bool has_context = put != nullptr ? put->context.has_value() : del->context.has_value();
-  if (conditions.keyspace == KeyspaceKind::kSiblings && has_context) return kSafe;
+  if (conditions.keyspace == KeyspaceKind::kSiblings && del != nullptr && del->context) return kSafe;
   if (conditions.cluster_ms == 0) return put != nullptr ? kUnprotected : kUnsafe;
   if (!conditions.orders_writes) return put != nullptr ? kAfterLimit : kUnsafe;
   if (conditions.local_quorums) return kAfterLimit;  // Other regions would not object to a lower timestamp.

@@ -22,8 +22,9 @@ struct WriteConditions {
 };
 
 enum class RetrySafety : uint8_t {
-  kSafe,  // A read, a linearizable write, or a write with a context where siblings are kept.
-  // The others are plain writes: those without a context, and all under last-write-wins.
+  // A read, a linearizable write, or a delete with a context where siblings are kept. However late such an
+  // attempt arrives, it cannot undo a later write.
+  kSafe,
   kAboveLimit,  // Its retry gets a timestamp above the limit of this attempt, and need not wait.
   kAfterLimit,  // The same, but no majority orders later writes above that. So the retry waits for the limit.
   kUnprotected,  // A put without the cluster's time. It is repeated only if its connection breaks.
