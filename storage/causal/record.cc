@@ -29,9 +29,11 @@ void Supersede(std::vector<SupersededWrite>& list, const WriteId& id, const Dot&
   }
 }
 
-// A put can have both a plain attempt and a marked one: if a restarted program repeats it, or during an
-// upgrade. The plain one may come last, and replace the other. If the put then counted as superseded, its
-// floor would leave the key without any value. So only a later write can supersede a plain version.
+// A put can have both a plain attempt and marked ones, if a restarted program repeats it. The plain one may
+// come late, and replace the others, and also whatever has replaced them. If the put then counted as
+// superseded, its floor would leave the key without any value. So only a later write can supersede a plain
+// version, and that must be a write other than the put itself. An entry with the record's highest dot comes
+// from a marked attempt that was dropped for its id, because any other write has a dot above its entries.
 //
 // The stored format cannot keep the id beside the version. Whether the list ends up with that id therefore
 // depends on the order of merges. The replicas still converge, on the state that has it.
@@ -39,7 +41,10 @@ void ForgetEarlierSupersession(Record& record) {
   const auto plain = std::ranges::find(record.versions, FloorOf(record.seen), &Version::dot);
   if (plain == record.versions.end()) return;
   std::erase_if(record.superseded, [&](const SupersededWrite& entry) {
-    return entry.write_id == plain->write_id && entry.by <= plain->dot;
+    if (entry.write_id != plain->write_id) return false;
+    // A put of 0.8 lists what it supersedes under its own dot, and so has the last version.
+    const bool is_of_attempt = entry.by == record.seen.Highest() && entry.by != record.versions.back().dot;
+    return entry.by <= plain->dot || is_of_attempt;
   });
 }
 
@@ -93,7 +98,8 @@ std::vector<SupersededWrite> Union(const std::vector<SupersededWrite>& a,
   return all;
 }
 
-void DropReplaced(Record& record, const CausalContext* context, const Dot& by, ConflictRule rule) {
+void DropReplaced(Record& record, const CausalContext* context, const Dot& write, ConflictRule rule) {
+  const Dot by = {write.actor, write.counter.Previous()};  // See ForgetEarlierSupersession.
   const bool last_write_wins = rule == ConflictRule::kLastWriteWins;
   if (!last_write_wins && context != nullptr && context->own && !context->own->write_id.empty() &&
       !record.seen.Covers(context->own->dot)) {

@@ -47,7 +47,9 @@ struct Version {
 // nothing.
 struct SupersededWrite {
   WriteId write_id;
-  Dot by;  // the last write known to supersede it: forgotten when the stable cut passes this
+  // Just below the last write known to supersede it, or else the dot of its last attempt. The entry is
+  // forgotten when the stable cut passes this.
+  Dot by;
   bool operator==(const SupersededWrite&) const = default;
 };
 

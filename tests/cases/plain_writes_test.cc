@@ -422,6 +422,24 @@ TEST_F(ThreeReplicas, APlainPutStaysDeadAfterAContextHasReplacedItsLaterRetry) {
   EXPECT_EQ(Read(), Values{"tea"});
 }
 
+// The delete gets the lowest timestamp above that of the put, which it knows only by its context.
+TEST_F(ThreeReplicas, AWriterDeletesItsOwnPutFromAFasterClockThatNoMajorityHasSeen) {
+  c.node(kC).WakeLater(1000);
+  PutCall milk = PutOf("milk");
+  milk.w = kOne;
+  milk.write_id = kId;
+  mute = kC;
+  c.Put(kC, milk);
+  const uint32_t id = c.view().Keyspace(keyspace)->id;
+  const NamedWrite own = {c.OnDisk(kC, "cart", keyspace).versions.at(0).dot, kId};
+  DeleteCall del = DeleteOf();
+  del.context = EncodeContext({.own = own}, id, "cart");
+  deaf = kC;
+  c.Delete(kA, del);
+  mute = deaf = std::nullopt;
+  EXPECT_EQ(Read(), Values{});
+}
+
 TEST_F(ThreeReplicas, ARestoredValueSurvivesAnEarlierPlainDelete) {
   c.Delete(kA, DeleteOf());
   PutCall restored = PutOf("milk");

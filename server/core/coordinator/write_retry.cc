@@ -24,7 +24,9 @@ absl::StatusOr<RetryAction> DecideRetry(const WriteRequest& request, const Gathe
     // One replica may still have the value, and another the write that replaced it.
     const bool dropped_by_merge = recall.held && !MayHaveLostToFloor(record.seen, *recall.held);
     if (dropped_by_merge) NoteSuperseded(record, {*recall.held, id});
-    if (IsSuperseded(record, id)) return RetryAction::kApply;
+    // A put that adds no value and replaces none needs no dot, which would look like a write after the put.
+    const bool changes_nothing = !dropped_by_merge && request.context == CausalContext();
+    if (IsSuperseded(record, id)) return changes_nothing ? RetryAction::kKeepRecord : RetryAction::kApply;
     replaced = replaced || recall.replaced || dropped_by_merge;
   }
 

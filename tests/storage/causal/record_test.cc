@@ -169,7 +169,7 @@ TEST(Record, ADroppedRetryLeavesItsIdAndWhatSupersededIt) {
   ApplyPut(record, ValueOf(DotOf(A, Timestamp(1)), 7, true), &nothing);
   ApplyPut(record, ValueOf(DotOf(A, Timestamp(2)), 8), nullptr);
   ASSERT_EQ(record.superseded.size(), 1u);
-  EXPECT_EQ(record.superseded[0], (SupersededWrite{{0, 7}, DotOf(A, Timestamp(2))}));
+  EXPECT_EQ(record.superseded[0], (SupersededWrite{{0, 7}, DotOf(A, Timestamp(2).Previous())}));
   // An unmarked write leaves nothing.
   ApplyPut(record, ValueOf(DotOf(A, Timestamp(3))), nullptr);
   EXPECT_EQ(record.superseded.size(), 1u);
@@ -240,7 +240,7 @@ TEST(OwnDots, AWriteThatIsNamedStaysDeadWhereItHasYetToArrive) {
   Record here;
   ApplyPut(here, ValueOf(DotOf(B, Timestamp(3)), 8), &mine);
   EXPECT_FALSE(here.seen.Covers(DotOf(A, Timestamp(2))));
-  EXPECT_EQ(here.superseded, (std::vector<SupersededWrite>{{{0, 7}, DotOf(B, Timestamp(3))}}));
+  EXPECT_EQ(here.superseded, (std::vector<SupersededWrite>{{{0, 7}, DotOf(B, Timestamp(3).Previous())}}));
   EXPECT_EQ(Show(Merge(here, there)), "A1 B3");
 
   Record deleted;
