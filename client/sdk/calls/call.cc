@@ -178,7 +178,9 @@ void Call::Attempt(PeerId peer) {
     // Also to the same node: its process may be another by now, and it may forward to any coordinator.
     if (plan_.may_have_effect()) write.retry = true;
     if (!write.retry) first_attempt_ = now;
-    if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
+    if (const uint64_t sent_ms = std::exchange(history().stamp_ms, 0); sent_ms != 0) write.stamp_ms = sent_ms;
+    history().may_stamp = !plan_.may_have_effect() && !stamp_is_given_;
+    if (history().may_stamp) write.stamp_ms = connection_->Stamp();
   });
   // Any time makes the retry a plain put. Nodes that do not order writes replace only what is older.
   if (auto* const put = std::get_if<PutRequest>(&request_); put != nullptr && put->retry && first_attempt_)

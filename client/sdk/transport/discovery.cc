@@ -288,7 +288,7 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
     clocks().Forget();
     region_.Forget();
   }
-  clocks().Learn(topology, Clock::now());
+  clocks().Learn(topology.now_ms(), milliseconds(topology.clock_drift_ms()), Clock::now());
   if (origin.cluster == 0) return region_.Admits(origin, book_[peer].address);  // It has joined none yet.
   unopposed_ = 0;
   // The nodes are left out if this client has that layout already.

@@ -88,8 +88,8 @@ class GrpcConnection final : public Connection, public std::enable_shared_from_t
   uint64_t Random() override { return discovery_->Random(); }
 
   bool IsLinearizable(const std::string& keyspace) override { return discovery_->IsLinearizable(keyspace); }
-  uint64_t Stamp() override { return discovery_->clocks().Stamp(); }
-  void CorrectStamp(uint64_t stamp_ms) override { discovery_->clocks().CorrectStamp(stamp_ms); }
+  uint64_t Stamp() override { return discovery_->clocks().StampAt(Now()); }
+  void CorrectStamp(uint64_t stamp_ms) override { discovery_->clocks().CorrectStamp(stamp_ms, Now()); }
   milliseconds ClockDrift() override {
     const milliseconds drift = discovery_->clocks().drift();
     return drift == milliseconds(0) ? Connection::ClockDrift() : drift;

@@ -4,9 +4,10 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <functional>
+#include <utility>
 
 #include "gyre/connection.h"
-#include "proto/kv.pb.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -16,18 +17,31 @@ class NodeClocks {
  public:
   using Millis = std::chrono::milliseconds;
 
-  void Learn(const v1::Topology& topology, TimePoint now) {
-    drift_ = std::max(drift(), Millis(topology.clock_drift_ms()));
+  // `wall_ms` reads this machine's clock, in milliseconds since 1970.
+  explicit NodeClocks(std::function<uint64_t()> wall_ms = WallMs) : wall_ms_(std::move(wall_ms)) {}
+
+  // A topology has arrived at `now`. `time_ms` is 0 if it lacks the time.
+  void Learn(uint64_t time_ms, Millis drift_max, TimePoint now) {
+    drift_ = std::max(drift(), drift_max);
     ahead_ms_ = 0;
-    if (topology.now_ms() != 0) epoch_ = now - Millis(topology.now_ms());
+    if (time_ms == 0) return;
+    epoch_ = now - Millis(time_ms);
+    stamp_offset_ms_ = 0;
   }
   void Forget() {
     drift_ = Millis(0);
     stamp_offset_ms_ = 0;
   }
 
-  uint64_t Stamp() const { return WallMs() + stamp_offset_ms_.load(std::memory_order_relaxed); }
-  void CorrectStamp(uint64_t stamp_ms) { stamp_offset_ms_ = stamp_ms - WallMs(); }
+  // The stamp of a write that begins now. Nodes compare it with their own time, so this machine's clock
+  // counts only until one of them has answered.
+  uint64_t StampAt(TimePoint now) const {
+    return UncorrectedStampAt(now) + stamp_offset_ms_.load(std::memory_order_relaxed);
+  }
+  // A linearizable key has refused a stamp, and asked for `stamp_ms`. That holds until the next topology.
+  void CorrectStamp(uint64_t stamp_ms, TimePoint now) {
+    stamp_offset_ms_ = stamp_ms - UncorrectedStampAt(now);
+  }
   // The highest that a node has reported; 0 if none has.
   Millis drift() const { return drift_; }
   uint64_t NodeTimeAt(TimePoint time) const {
@@ -49,7 +63,12 @@ class NodeClocks {
   static uint64_t WallMs() {
     return static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() / Millis(1));
   }
+  uint64_t UncorrectedStampAt(TimePoint now) const {
+    const uint64_t time_ms = NodeTimeAt(now);
+    return time_ms != 0 ? time_ms : wall_ms_();
+  }
 
+  const std::function<uint64_t()> wall_ms_;
   std::atomic<uint64_t> stamp_offset_ms_{0};  // Modulo 2^64.
   std::atomic<uint64_t> ahead_ms_{0};
   std::atomic<Millis> drift_{Millis(0)};

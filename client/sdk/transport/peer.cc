@@ -92,6 +92,7 @@ WriteConditions Peer::ConditionsOf(const Outstanding::Entry& entry, TimePoint no
   if (put == nullptr && del == nullptr) return {};
   WriteConditions conditions = keyspaces_->Of(put != nullptr ? put->keyspace : del->keyspace);
   conditions.cluster_ms = environment_.clocks->TimestampAt(now, entry.history->needed_ms);
+  conditions.stamp_ms = environment_.clocks->StampAt(now);
   return conditions;
 }
 

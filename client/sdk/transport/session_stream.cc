@@ -16,6 +16,7 @@ void SetTimestampBounds(const TimestampBounds& bounds, v1::SessionRequest& reque
   const auto set = [&](auto& write) {
     write.set_timestamp_limit_ms(bounds.limit_ms);
     write.set_timestamp_floor_ms(bounds.floor_ms);
+    if (bounds.stamp_ms != 0) write.set_stamp_ms(bounds.stamp_ms);
   };
   if (request.has_put()) set(*request.mutable_put());
   if (request.has_add()) set(*request.mutable_add());

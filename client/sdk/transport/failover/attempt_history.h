@@ -41,6 +41,12 @@ struct AttemptHistory {
   int refusals = 0;
   uint64_t needed_ms = 0;
 
+  // A client's first call is made before it knows the cluster's time. So a first attempt is stamped again
+  // when it is sent, and its retries repeat that stamp. It is 0 if the connection has left the stamp as it
+  // was.
+  bool may_stamp = false;
+  uint64_t stamp_ms = 0;
+
   bool failed_over_early = false;
 
   void NoteLost() {
@@ -58,10 +64,11 @@ struct AttemptHistory {
   }
 };
 
-// timestamp_floor_ms and timestamp_limit_ms of kv.proto.
+// timestamp_floor_ms, timestamp_limit_ms and stamp_ms of kv.proto.
 struct TimestampBounds {
   uint64_t floor_ms = 0;
   uint64_t limit_ms = 0;
+  uint64_t stamp_ms = 0;  // 0: that of the request
   bool operator==(const TimestampBounds&) const = default;
 };
 

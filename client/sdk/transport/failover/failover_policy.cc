@@ -93,6 +93,7 @@ TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
     bounds.limit_ms = std::max({conditions.cluster_ms, history.needed_ms, bounds.floor_ms}) +
                       static_cast<uint64_t>(window / milliseconds(1));
     history.limit_ms = bounds.limit_ms;
+    if (history.may_stamp) history.stamp_ms = bounds.stamp_ms = conditions.stamp_ms;
     history.limit_at = (has_floor ? std::max(now, history.floor_at) : now) + window;
   }
   SetTimeouts(call, now);

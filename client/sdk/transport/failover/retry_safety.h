@@ -19,6 +19,7 @@ struct WriteConditions {
   bool local_quorums = false;
   int n = 0;                     // The keyspace's copies in all regions; 0 if it is not known.
   Replicas w = Replicas::One();  // the keyspace's
+  uint64_t stamp_ms = 0;         // NodeClocks::StampAt
 };
 
 enum class RetrySafety : uint8_t {
