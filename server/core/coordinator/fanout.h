@@ -3,9 +3,9 @@
 // It is a part of an operation. It decides whom to ask, and the caller's function `ask` sends the message.
 //
 // After an outage, a quorum may consist only of replicas that still expect hints (replica/expected_hints.h).
-// The read is then *extended*: it asks all other replicas, and stays pending until one answers that expects
-// no hints, until all have answered or failed, or for a bounded time. So a replica that hangs does not make
-// the read fail.
+// In a sloppy keyspace they may all lack an acknowledged write, so the read is *extended*: it asks all other
+// replicas, and stays pending until one answers that expects no hints, until all have answered or failed, or
+// for a bounded time. So a replica that hangs does not make the read fail.
 #pragma once
 
 #include <algorithm>

@@ -89,7 +89,8 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
     env.ops.SetAlarm(*skip_at_, op);
   }
   Fanout& fanout = gather_.fanout();
-  if (reason == PreReadReason::kDeleteWithoutContext || reason == PreReadReason::kKeepsExpiry)
+  if (request.keyspace->sloppy() &&
+      (reason == PreReadReason::kDeleteWithoutContext || reason == PreReadReason::kKeepsExpiry))
     fanout.AllowExtension(now, LastMomentToBegin(turn, request, deadline));
   // Only this write is sure to remove every version that it reads.
   if (reason == PreReadReason::kDeleteWithoutContext) gather_.OmitValues();

@@ -74,7 +74,7 @@ void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, 
   const Instant alarm = can_hedge ? std::min(turn.now.steady + setup.latency.p95(), deadline) : deadline;
   ReadOp& op =
       env.ops.Add<ReadOp>(env.ops.NewId(), alarm, env, origin, turn, std::move(call), std::move(setup));
-  op.gather_.fanout().AllowExtension(turn.now.steady, deadline);
+  if (keyspace.sloppy()) op.gather_.fanout().AllowExtension(turn.now.steady, deadline);
   op.gather_.Start(turn, op.id(), env.replica.cuts());
   op.CheckQuorum(turn);  // Too many replicas may be down.
 }

@@ -82,8 +82,7 @@ void ScanOp::BeginBatch(const Turn& turn, OpEnv& env, const Origin& origin, Prog
   ScanOp& op = env.ops.Add<ScanOp>(id, deadline, env, origin, std::move(scan), std::move(ranges));
   op.SetAlarm(turn.now.steady + kScanHedgeDelay);
   for (Range& range : op.ranges_) {
-    // Linearizable writes use no fallbacks, so every majority has them.
-    if (!keyspace.linearizable()) range.merge.fanout().AllowExtension(turn.now.steady, op.scan_.deadline);
+    if (keyspace.sloppy()) range.merge.fanout().AllowExtension(turn.now.steady, op.scan_.deadline);
     range.merge.Start(turn, range.id);
   }
   op.AddFinishedRanges(turn);

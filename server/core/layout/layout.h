@@ -41,6 +41,8 @@ struct KeyspaceSpec {
   // The N of a call whose client has asked a node of `region`: the copies that its group should have.
   int CopiesOfGroup(std::string_view region) const;
   bool linearizable() const { return conflict == ConflictRule::kLinearizable; }
+  // Whether fallbacks may count towards W.
+  bool sloppy() const { return !strict && !linearizable(); }
   bool operator==(const KeyspaceSpec&) const = default;
 };
 

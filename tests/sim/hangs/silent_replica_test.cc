@@ -64,7 +64,6 @@ TEST(SilentReplica, AnotherCoordinatesAndEachAddCountsOnce) {
   }
 }
 
-// Without an id, a write that was forwarded to the paused node could not fail over.
 TEST(SilentReplica, ANodeThatHasForwardedNothingNoticesTheMissingHeartbeats) {
   CounterScene scene(2);
   scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(60));
@@ -94,14 +93,29 @@ TEST(SilentReplica, ACoordinatorThatWritesKeepsMostOfItsClocksLease) {
   }
 }
 
-TEST(SilentReplica, AWriteWithoutAStampIsNotRepeatedButTheNextAvoidsTheNode) {
+TEST(SilentReplica, AWriteWithoutAnIdFailsOverAndCountsOnce) {
   CounterScene scene(2);
   ASSERT_EQ(scene.Within(Millis(20), scene.NewAdd(), scene.first), absl::OkStatus());  // Others now forward.
-  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(2));
-  const size_t node = scene.AnyOther();
+  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Millis(200));
   const PutCall add = {.keyspace = "shop", .key = "cart", .delta = 1};
-  EXPECT_EQ(scene.Within(Seconds(1), add, node).code(), absl::StatusCode::kUnknown);
-  EXPECT_EQ(scene.Within(Millis(20), add, node), absl::OkStatus());
+  EXPECT_EQ(scene.Within(Millis(100), add, scene.AnyOther()), absl::OkStatus());
+  scene.cluster.Run(Seconds(1));
+  EXPECT_EQ(scene.Count(), "2");
+}
+
+// The forwarding node's stamp is refused, because retries with stamps from the future were forgotten.
+TEST(SilentReplica, AWriteWithoutAStampPassesWhereAStampWouldNot) {
+  CounterScene scene(2);
+  for (uint64_t i = 0; i < 70; ++i) {
+    PutCall retry = scene.NewRetry();
+    retry.stamp_ms += 450;
+    ASSERT_EQ(scene.Within(Millis(100), retry, scene.first), absl::OkStatus());
+  }
+  ASSERT_EQ(scene.Within(Millis(100), scene.NewAdd(), scene.AnyOther()).code(),
+            absl::StatusCode::kUnavailable);
+  const PutCall add = {.keyspace = "shop", .key = "cart", .delta = 1};
+  EXPECT_EQ(scene.Within(Millis(100), add, scene.AnyOther()), absl::OkStatus());
+  EXPECT_EQ(scene.Count(), "71");
 }
 
 TEST(SilentReplica, IfTheSecondAttemptFailsTheOutcomeIsUnknown) {
