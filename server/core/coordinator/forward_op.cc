@@ -7,6 +7,7 @@
 
 #include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/register_op.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {
@@ -22,6 +23,25 @@ uint64_t WhenClientRetries(const KeyCall& call, ConflictRule rule) {
     return call.timestamp_limit_ms - std::min(call.timestamp_limit_ms, kRetryLeadMs);
   }
   return UINT64_MAX;
+}
+
+// Lets the first attempt of a linearizable write fail over although its client has not prepared for that.
+// Returns false if the call needs no stamp.
+template <typename KeyCall>
+bool AddStamp(KeyCall& call, const WriteId& id, uint64_t now_ms) {
+  if constexpr (!std::is_same_v<KeyCall, GetCall>) {
+    if (call.retry) return false;
+    if (call.write_id.empty()) call.write_id = id;
+    if (call.stamp_ms != 0) return false;
+    call.stamp_ms = now_ms;
+    return true;
+  }
+  return false;
+}
+
+bool RefusesStamp(const CallResult& result) {
+  return result.refusal && absl::IsUnavailable(result.status) &&
+         FailureReasonOf(result.status) != FailureReason::kTooLate;
 }
 
 }  // namespace
@@ -42,10 +62,11 @@ void ForwardOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId
                       Instant deadline) {
   assert(!origin.forwarded_by);
   assert(to != turn.self);
-  env.ops.Add<ForwardOp>(env.ops.NewId(), deadline, env, origin, to, deadline).Send(turn, std::move(call));
+  env.ops.Add<ForwardOp>(env.ops.NewId(), deadline, env, origin, to, deadline)
+      .Send(turn, std::move(call), /*may_stamp=*/true);
 }
 
-void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
+void ForwardOp::Send(const Turn& turn, KeyCall&& call, bool may_stamp) {
   const Duration left = deadline_ - turn.now.steady;
   const auto* const put = std::get_if<PutCall>(&call);
   value_bytes_ = put == nullptr ? 0 : put->value.size();
@@ -59,8 +80,13 @@ void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
       [&](auto& each) {
         keyspace_ = each.keyspace;
         key_ = each.key;
-        if (!keyspace.linearizable()) client_retries_ms_ = WhenClientRetries(each, keyspace.conflict);
-        if (keyspace.linearizable() && !origin().failed_over) retry_ = RegisterRetryOf(each);
+        if (is_linearizable_) {
+          if (may_stamp) has_own_stamp_ = AddStamp(each, {turn.self.value, id()}, env().proposer.NowMs(turn));
+          // It leaves a silent node only once, or a node with slow links would never await an answer.
+          if (!origin().failed_over || origin().has_yielded) retry_ = RegisterRetryOf(each);
+        } else {
+          client_retries_ms_ = WhenClientRetries(each, keyspace.conflict);
+        }
         turn.Send(to_, id(), peer::Forward{std::move(each), timeout});
       },
       call);
@@ -75,9 +101,29 @@ void ForwardOp::OnForwardReply(const Turn& turn, NodeId from, CallResult&& resul
   if (from != to_) return;
   const bool malformed = result.status.ok() && is_get() != std::holds_alternative<GetResult>(result.result);
   if (malformed) return FailUnanswered(turn);
+  if (has_own_stamp_ && RefusesStamp(result)) return SendWithoutStamp(turn);
   result.forwarded = is_linearizable_;
   Reply(turn, std::move(result));
   End();
+}
+
+// The two clocks disagree, or another client has stamped the key ahead. A write without a stamp still passes.
+// The new operation has another id, so that a duplicate of the refusal is ignored.
+void ForwardOp::SendWithoutStamp(const Turn& turn) {
+  if (turn.view()->Keyspace(origin().keyspace) == nullptr || turn.now.steady >= deadline_)
+    return Fail(turn, WriteNotBegun(/*need=*/1));
+  std::visit(
+      [](auto& each) {
+        if constexpr (requires { each.retry; }) {
+          each.retry = false;
+          each.stamp_ms = 0;
+        }
+      },
+      *retry_);
+  EndWithoutReply();
+  env()
+      .ops.Add<ForwardOp>(env().ops.NewId(), deadline_, env(), origin(), to_, deadline_)
+      .Send(turn, *std::move(retry_), /*may_stamp=*/false);
 }
 
 void ForwardOp::OnAlarm(const Turn& turn) {
@@ -106,6 +152,7 @@ bool ForwardOp::TryFailOver(const Turn& turn) {
   EndWithoutReply();
   Origin again = origin();
   again.failed_over = true;
+  again.has_yielded = false;
   std::visit(
       [&](auto& call) { RegisterOp::Begin(turn, env(), again, *keyspace, std::move(call), deadline_); },
       *retry_);

@@ -1,8 +1,8 @@
 // A call that another node coordinates. This node passes it on, and relays the result.
 //
 // If that node is silent (silent_peers.h) or its link breaks, a linearizable call *fails over*: it begins
-// again as a retry, which the next replica coordinates. An ordinary write is reported as unanswered as soon
-// as its client may retry it.
+// again as a retry, which the next replica coordinates. That can happen more than once. An ordinary write is
+// reported as unanswered as soon as its client may retry it.
 #pragma once
 
 #include <optional>
@@ -35,7 +35,8 @@ class ForwardOp final : public CallOp {
   void Describe(SlowCall& slow) const override;
 
  private:
-  void Send(const Turn& turn, KeyCall&& call);
+  void Send(const Turn& turn, KeyCall&& call, bool may_stamp);
+  void SendWithoutStamp(const Turn& turn);
   void CheckLater(const Turn& turn);
   bool TryFailOver(const Turn& turn);
   void FailUnanswered(const Turn& turn);
@@ -47,6 +48,7 @@ class ForwardOp final : public CallOp {
   std::string key_;
   size_t value_bytes_ = 0;
   bool is_linearizable_ = false;
+  bool has_own_stamp_ = false;  // The client has sent none.
   Duration patience_ = {};
   Instant check_at_;
   std::optional<KeyCall> retry_;  // Set if the call may fail over.
