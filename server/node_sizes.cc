@@ -32,11 +32,10 @@ Machine OwnPartOfMachine(const Config& config) {
 }
 
 MachineLabel MachineLabelOf(const Config& config) {
-  if (!config.node.machine.empty()) return {config.node.machine, /*declared=*/true};
+  if (!config.node.machine.empty()) return {config.node.machine};
   const std::string boot = BootId();
   if (boot.empty()) return {};
-  return {std::string(MachineLabel::kBootPrefix) + ToString(TokenOf(boot)).substr(0, 12),
-          /*declared=*/config.node.per_machine > 1};
+  return {std::string(MachineLabel::kBootPrefix) + ToString(TokenOf(boot)).substr(0, 12)};
 }
 
 StoreSizes SizesOf(const Config& config) {

@@ -222,11 +222,19 @@ void CheckCertificates(Checkup& checkup) {
 void CheckSharedMachines(Checkup& checkup) {
   if (!checkup.survey.status.has_shared_machine()) return;
   const v1::Advice& found = checkup.survey.status.shared_machine();
-  std::vector<Step> steps = {{"Run each region's nodes on machines of their own."}};
+  const bool lacks_machines = found.kind() == "too-few-machines";
+  std::vector<Step> steps;
+  if (lacks_machines)
+    steps = {{"Add nodes on further machines, until each replica can have one of its own."}};
   if (!found.command().empty()) {
-    steps = {{"Keep each machine within one zone. This moves data. Set node.zone to match afterwards:",
-              {found.command(), "gyre cluster apply plan.json --wait"}}};
+    steps.push_back({lacks_machines
+                         ? "Or keep one replica on each machine. Writes then need all of them to be up, "
+                           "unless there are three or more. Set node.zone to match afterwards:"
+                         : "Keep each machine within one zone. This moves data. Set node.zone to match "
+                           "afterwards:",
+                     {found.command(), "gyre cluster apply plan.json --wait"}});
   }
+  if (steps.empty()) steps = {{"Run each region's nodes on machines of their own."}};
   checkup.findings.push_back(
       {.kind = "shared-machine",
        .severity = Severity::kWarning,

@@ -26,7 +26,7 @@ Health NotFormed(const Checkup& checkup) {
                                             obstacle),
         .impact = "It serves no reads or writes.",
         .steps = {{lacks_zones
-                       ? "Set node.zone on those nodes, and restart them. The log lists the zones, too:"
+                       ? "Follow that advice, and restart the nodes. The log has it, too:"
                        : "Start the other nodes with the same cluster.seeds. The log says what it waits for:",
                    {LogCommand(checkup.survey, checkup.asked())}}}}}};
 }

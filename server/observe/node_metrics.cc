@@ -336,7 +336,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
                       "Reservations for restarting this node that expired unused.",
                       [&state] { return static_cast<double>(state.standing().stop_claims_expired); });
   gauge("gyre_replicas_share_machine",
-        "1 while two replicas of a key run on one machine, although there are enough machines.", [&state] {
+        "1 while one of several machines holds a write quorum, or needlessly holds two replicas of a key.",
+        [&state] {
           const std::shared_ptr<const SharedMachines> machines = state.layouts().machines;
           return machines != nullptr && machines->colocation ? 1 : 0;
         });

@@ -61,12 +61,11 @@ std::span<const Setting> Settings() {
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
       Within("node.machine", kHostLike, "", 0, 253,
-             "name shared by all nodes on one machine; if empty, the boot id. Plans that needlessly put two "
-             "replicas on one machine are refused if this is set, and otherwise only cause a warning",
+             "name shared by all nodes on one machine; if empty, the boot id. Placements that put replicas "
+             "on one machine are refused",
              [](Config& c, const Value& v) { Take(v, c.node.machine); }),
       Within("node.per_machine", kNumber, "1", 1, 256,
-             "number of nodes that share this machine's memory, disk and cores equally. A value above 1 "
-             "enables the same refusal as node.machine",
+             "number of nodes that share this machine's memory, disk and cores equally",
              [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
       Plain("node.reset_after_removal", kSwitch, "false",
             "if this node is removed from the cluster, it exits and next starts as a new node; a store that "

@@ -15,8 +15,6 @@ struct MachineLabel {
   // The setting node.machine, or kBootPrefix and a hash of the kernel's boot id. A node without a name counts
   // as a machine of its own.
   std::string name = {};
-  // The operator has set node.machine or node.per_machine, and so gets refusals in place of warnings.
-  bool declared = false;
 
   bool changes_at_boot() const { return name.starts_with(kBootPrefix); }
   bool operator==(const MachineLabel&) const = default;

@@ -75,7 +75,9 @@ void FillSharedMachine(const Layouts& layouts, v1::ClusterStatusReply& status) {
   to.set_kind("shared-machine");
   for (const NodeId node : found.nodes) to.add_nodes(ToString(node));
   to.set_problem(found.problem);
-  if (!found.zones.empty()) to.set_command("gyre cluster plan " + found.ZoneOptions() + " --out plan.json");
+  if (const std::string options = found.PlanOptions(); !options.empty())
+    to.set_command("gyre cluster plan " + options + " --out plan.json");
+  if (found.lacks_machines) to.set_kind("too-few-machines");
 }
 
 void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {

@@ -90,7 +90,7 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .certificate_expires_s = from.facts().certificate_expires_s()},
           .name = from.name(),
           .region = from.region(),
-          .machine = {from.machine(), from.machine_declared()}};
+          .machine = {from.machine()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -103,7 +103,6 @@ void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
   to.set_heartbeat(from.heartbeat);
   FromFacts(from.facts, *to.mutable_facts());
   to.set_machine(from.machine.name);
-  to.set_machine_declared(from.machine.declared);
   to.set_name(from.name);
   to.set_region(from.region);
 }

@@ -59,7 +59,7 @@ TEST(Health, AdvisesZonesIfThoseBlockTheFormation) {
   };
   EXPECT_THAT(advice(), testing::StartsWith("Start the other nodes"));
   cluster.status.set_formation_needs_zones(true);
-  EXPECT_THAT(advice(), testing::StartsWith("Set node.zone on those nodes"));
+  EXPECT_THAT(advice(), testing::StartsWith("Follow that advice, and restart the nodes"));
 }
 
 TEST(Health, CommandsOfALocalClusterNameItsDirectory) {

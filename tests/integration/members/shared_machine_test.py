@@ -90,6 +90,26 @@ class SharedMachine(unittest.TestCase):
         self.assertIsNone(finding(cluster, "shared-machine", first))
         self.assertEqual((first.metric("gyre_replicas_share_machine"), first.values(b"cart")), (0, [b"milk"]))
 
+    def test_two_machines_hold_only_two_replicas(self):
+        cluster = self.enterContext(Cluster(3))
+        first = cluster.nodes[0]
+        first.put(b"cart", b"milk")
+        cluster.kill_all()
+        for node, machine in zip(cluster.nodes, "aab"):
+            configure(cluster, node, machine=machine)
+        cluster.start()
+        wait_until("all machines are known", lambda: {node.machine for node in first.topology().nodes} == set("ab"))
+        found = finding(cluster, "shared-machine", first)
+        self.assertEqual(found["nodes"], sorted(map(id_of, cluster.nodes[:2])))
+        change(cluster, *shlex.split(found["steps"][1]["commands"][0])[3:-2], flags=("--wait", "--yes"))
+        self.assertIsNone(finding(cluster, "shared-machine", first))
+        self.assertEqual(first.values(b"cart"), [b"milk"])
+
+        refused = cluster.cli("keyspace", "create", "carts", nodes=[first])
+        self.assertEqual(refused.code, 1, refused)
+        self.assertIn("both run on a. Give the keyspace fewer replicas", refused.stderr)
+        self.assertEqual(cluster.cli("keyspace", "create", "carts", "--n", "2", nodes=[first]).code, 0)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -87,7 +87,7 @@ class FailingMachines {
     off_.erase(machine);
     const std::string name = named_ ? std::to_string(machine) : "boot:" + std::to_string(++boots_);
     for (size_t node = machine * per_machine_; node < (machine + 1) * per_machine_; ++node) {
-      cluster_.control(node).SetMachine({name, named_});
+      cluster_.control(node).SetMachine({name});
       cluster_.node(node).SetCommitMax(random_.Between(Millis(1), Millis(20)));
       StartSoon(node);
     }

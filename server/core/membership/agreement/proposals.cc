@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "ring/features.h"
+#include "server/core/layout/colocation.h"
 #include "server/core/layout/layout_line.h"
 
 namespace gyre {
@@ -29,6 +30,14 @@ absl::Status CheckVersions(const Knowledge& known, const Layout& next) {
       return absl::FailedPreconditionError(WhyHeldBack(feature::kServing, NodeName(node), version));
   }
   return absl::OkStatus();
+}
+
+// The keyspace of `next` that the change has created, or whose W it has set. nullptr if there is none.
+const KeyspaceSpec* KeyspaceMadeBy(const LayoutChange::What& what, const Layout& next) {
+  if (std::holds_alternative<LayoutChange::Create>(what)) return &next.keyspaces.back();
+  const auto* const set = std::get_if<LayoutChange::Set>(&what);
+  if (set == nullptr || !set->w) return nullptr;
+  return &*std::ranges::find(next.keyspaces, set->name, &KeyspaceSpec::name);
 }
 
 }  // namespace
@@ -100,6 +109,10 @@ absl::StatusOr<Layout> Proposals::Wanted(const LayoutChange::What& what) const {
                                          .progress = known_.moves.moving() ? known_.moves.Progress() : ""},
                                         what);
   if (!wanted.ok()) return wanted;
+  if (const KeyspaceSpec* const keyspace = KeyspaceMadeBy(what, *wanted)) {
+    const MachineLabels labels = MachineLabelsOf(known_.book.nodes());
+    if (absl::Status apart = CheckMachines(*known_.view(), *keyspace, labels); !apart.ok()) return apart;
+  }
   // A plan that is forced gives its lost nodes up for good.
   if (std::holds_alternative<LayoutChange::Members>(what) && !wanted->lost.empty()) {
     const Layout given_up = GivenUp(known_.view()->layout, wanted->lost);

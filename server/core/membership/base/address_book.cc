@@ -96,7 +96,7 @@ void AddressBook::SetMachine(NodeInfoValue& node, const MachineLabel& machine) {
 void AddressBook::FollowReboot(const MachineLabel& before, const MachineLabel& after) {
   if (!before.changes_at_boot() || !after.changes_at_boot() || before.name == self().machine.name) return;
   for (auto& [id, node] : nodes_) {
-    if (node.machine.name == before.name) SetMachine(node, {after.name, node.machine.declared});
+    if (node.machine.name == before.name) SetMachine(node, after);
   }
 }
 
@@ -104,7 +104,7 @@ void AddressBook::RememberMachines(const std::map<NodeId, std::string>& names) {
   for (const auto& [id, name] : names) {
     const auto known = nodes_.find(id);
     if (id == self_ || known == nodes_.end()) continue;
-    SetMachine(known->second, {name, /*declared=*/!name.starts_with(MachineLabel::kBootPrefix)});
+    SetMachine(known->second, {name});
   }
   if (const auto own = names.find(self_); own != names.end()) FollowReboot({own->second}, self().machine);
 }

@@ -52,7 +52,7 @@ class Formation {
 
   // One sentence: what keeps the cluster from forming, and what to do about it.
   std::string Obstacle(const Known& known) const;
-  // Whether that obstacle is that the zones would put two replicas on one machine.
+  // Whether that obstacle is that two replicas would run on one machine.
   bool needs_zones() const { return !machine_obstacle_.empty(); }
 
  private:

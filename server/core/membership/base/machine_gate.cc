@@ -1,29 +1,14 @@
 // Tries out a layout, and says which settings would separate its replicas.
 #include "server/core/membership/base/machine_gate.h"
 
-#include <algorithm>
-#include <set>
-
 #include "server/core/layout/colocation.h"
 
 namespace gyre {
 namespace {
 
-// Saves most clusters the choice of tokens.
-bool MayBeRefused(const MachineLabels& labels) {
-  std::set<std::string_view> names;
-  for (const auto& [node, label] : labels) names.insert(label.name);
-  return names.size() < labels.size() &&
-         std::ranges::any_of(labels, [](const auto& each) { return each.second.declared; });
-}
-
 // A layout that cannot be made is left to those who propose it.
-std::optional<Colocation> DeclaredColocation(absl::StatusOr<Layout> layout, const MachineLabels& labels) {
-  if (!layout.ok()) return std::nullopt;
-  const auto view = MakeView(*std::move(layout));
-  std::optional<Colocation> found = view.ok() ? FindColocation(**view, labels) : std::nullopt;
-  if (found && !found->declared) found.reset();
-  return found;
+std::shared_ptr<const View> ViewOrNull(absl::StatusOr<Layout> layout) {
+  return layout.ok() ? MakeView(*std::move(layout)).value_or(nullptr) : nullptr;
 }
 
 }  // namespace
@@ -41,12 +26,21 @@ const std::string& MachineGate::ObstacleToForming(const Known& known) {
   const auto [entry, is_new] = obstacles_.try_emplace(NodeId{});
   std::string& obstacle = entry->second;
   const MachineLabels labels = MachineLabelsOf(known);
-  if (!is_new || !MayBeRefused(labels)) return obstacle;
+  if (!is_new || !MayColocate(labels, known.size())) return obstacle;  // That saves the choice of tokens.
   std::vector<FirstMember> members;
   for (const auto& [id, info] : known)
     members.push_back({.id = id, .zone = info.zone, .weight = info.weight});
-  const std::optional<Colocation> found = DeclaredColocation(FirstLayout(std::move(members)), labels);
+  const std::shared_ptr<const View> first = ViewOrNull(FirstLayout(std::move(members)));
+  const std::optional<Colocation> found = first ? FindColocation(*first, labels) : std::nullopt;
   if (!found) return obstacle;
+  if (found->lacks_machines) {
+    obstacle =
+        "No cluster is formed, because " + found->problem +
+        ". Run nodes on a third machine. Or form the cluster with one node on each of the two machines, "
+        "apply gyre cluster plan --keyspace-n default=2, and then add the other nodes. No data is stored "
+        "yet, so stop the nodes and remove their data directories first.";
+    return obstacle;
+  }
   obstacle = "No cluster is formed, because with these zones " + found->problem + ". Set";
   for (const auto& [node, zone] : found->zones)
     obstacle += " node.zone = \"" + zone + "\" at " + known.at(node).peer_address + ",";
@@ -60,11 +54,12 @@ bool MachineGate::MayJoin(const View& base, const MemberChanges& changes, const 
   const auto [entry, is_new] = obstacles_.try_emplace(newcomer);
   if (!is_new) return entry->second.empty();
   const MachineLabels labels = MachineLabelsOf(known);
-  if (!MayBeRefused(labels)) return true;
-  const std::optional<Colocation> found = DeclaredColocation(WithMembers(base.layout, changes), labels);
-  if (!found) return true;
+  if (!MayColocate(labels, known.size())) return true;
+  const std::shared_ptr<const View> next = ViewOrNull(WithMembers(base.layout, changes));
+  const std::optional<Colocation> found = next ? FindColocation(*next, labels) : std::nullopt;
+  if (!found || ImprovesPlacement(base, *next, labels)) return true;
   entry->second = "cluster.auto_join does not add " + NodeName(newcomer) + ", because then " +
-                  found->problem + ". To see the zones to set: gyre cluster plan --add " + ToString(newcomer);
+                  found->problem + ". To see how to add it: gyre cluster plan --add " + ToString(newcomer);
   warnings_.push_back(entry->second);
   return false;
 }

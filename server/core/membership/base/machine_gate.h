@@ -1,4 +1,5 @@
-// Holds back a layout that no operator has planned, if it would put two replicas on a declared machine.
+// Holds back a layout that no operator has planned, if it would put replicas on one machine
+// (layout/colocation.h).
 //
 // Those are the first layout, and the ones of cluster.auto_join. Choosing tokens is slow, and the question
 // returns with each message, so the answers are kept until a node says something else of itself.

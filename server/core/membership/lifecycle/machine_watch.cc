@@ -20,7 +20,8 @@ void MachineWatch::Round(MembershipOutbox& out) {
   const bool colocated = machines_ != nullptr && machines_->colocation;
   if (std::exchange(warned_, colocated) || !colocated) return;
   out.warnings.push_back("The loss of one machine can lose acknowledged writes, because " +
-                         machines_->colocation->problem + ". To see the zones to set: gyre cluster status");
+                         machines_->colocation->problem +
+                         ". To see how to correct that: gyre cluster status");
 }
 
 }  // namespace gyre

@@ -1,6 +1,7 @@
 // Replicas on one machine are found, the advised zones separate them, and only the right plans are refused.
 #include "server/core/layout/colocation.h"
 
+#include <cstring>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -16,11 +17,11 @@ class ColocationTest : public testing::Test {
  protected:
   static std::string Word(char c) { return c == '-' ? "" : std::string(1, c); }
   // Nodes beyond `zones` are no members.
-  void Make(const std::string& machines, const std::string& zones, bool declared = true) {
+  void Make(const std::string& machines, const std::string& zones) {
     statistics_.clear();
     for (size_t i = 0; i < machines.size(); ++i)
       statistics_[NodeId{i + 1}] = {
-          .up = true, .version = FirstVersionAt(kOwnLevel), .machine = {Word(machines[i]), declared}};
+          .up = true, .version = FirstVersionAt(kOwnLevel), .machine = {Word(machines[i])}};
     std::vector<FirstMember> members;
     members.reserve(zones.size());
     for (size_t i = 0; i < zones.size(); ++i) members.push_back({NodeId{i + 1}, Word(zones[i])});
@@ -49,10 +50,10 @@ class ColocationTest : public testing::Test {
   std::shared_ptr<const View> view_;
 };
 
-TEST_F(ColocationTest, NothingIsFoundWithZonesOrWithTooFewMachines) {
+TEST_F(ColocationTest, NothingIsFoundWithZonesOrOnOneMachine) {
   for (const auto& [machines, zones] : {std::pair("aabbcc", "xxyyzz"),
                                         {"aaaaaa", "------"},
-                                        {"aaabbb", "------"},
+                                        {"ab", "--"},
                                         {"abcdef", "------"},
                                         {"------", "------"}}) {
     Make(machines, zones);
@@ -75,12 +76,53 @@ TEST_F(ColocationTest, TheAdvisedZonesSeparateTheReplicas) {
   }
 }
 
-TEST_F(ColocationTest, OnlyADeclaredMachineIsRefused) {
-  for (const bool declared : {false, true}) {
-    Make("abca", "abc", declared);
-    EXPECT_EQ(VerdictOn({.add = {{{4}, "a"}}}), "fine");
-    EXPECT_EQ(VerdictOn({.add = {{{4}, ""}}}), declared ? "refused" : "warned");
+TEST_F(ColocationTest, TwoMachinesCannotHoldThreeReplicas) {
+  for (const char* const machines : {"aab", "aabb", "aaabbb"}) {
+    Make(machines, std::string(std::strlen(machines), '-'));
+    const std::optional<Colocation> found = Found();
+    ASSERT_TRUE(found) << machines;
+    EXPECT_THAT(
+        found->problem,
+        testing::StartsWith("keyspace 'default' can acknowledge a write that is only on one machine: "));
+    EXPECT_THAT(found->PlanOptions(),
+                testing::StartsWith("--keyspace-n default=2 --zone 0000000000000001=a "));
+    EXPECT_EQ(VerdictOn({.zone = found->zones, .keyspace_n = {{"default", 2}}}), "fine") << machines;
   }
+}
+
+TEST_F(ColocationTest, AMachineMayHoldSeveralReplicasThatAreNoWriteQuorum) {
+  Make("aabbcc", "aabbcc");
+  const auto verdict = [&](int n, ReplicaCount w) {
+    return CheckMachines(*view_, {.name = "carts", .n = n, .w = w}, MachineLabelsOf(statistics_)).code();
+  };
+  EXPECT_EQ(verdict(5, {}), absl::StatusCode::kOk);
+  EXPECT_EQ(verdict(5, {ReplicaCount::How::kOne}), absl::StatusCode::kOk);
+  EXPECT_EQ(verdict(5, {ReplicaCount::How::kCount, 2}), absl::StatusCode::kFailedPrecondition);
+  Make("aab", "---");
+  EXPECT_EQ(verdict(3, {}), absl::StatusCode::kOk) << "the cluster has the fault already";
+}
+
+TEST_F(ColocationTest, APlanThatImprovesThePlacementIsNotRefused) {
+  for (const auto& [machines, zones] : {std::pair("aaab", "---"), {"aab", "--"}, {"aabc", "---"}}) {
+    Make(machines, zones);
+    EXPECT_EQ(VerdictOn({.add = {{{std::strlen(machines)}, ""}}}), "warned") << machines;
+  }
+  Make("aba", "--");
+  EXPECT_EQ(VerdictOn({.add = {{{3}, ""}}}), "refused");
+}
+
+TEST_F(ColocationTest, AMemberThatIsDownMayBeRemovedWhateverElseThePlanDoes) {
+  Make("abca", "abc");
+  const MemberChanges changes = {.add = {{{4}, ""}}, .remove = {{3}}};
+  EXPECT_EQ(VerdictOn(changes), "refused");
+  statistics_[{3}].up = false;
+  EXPECT_EQ(VerdictOn(changes), "warned");
+}
+
+TEST_F(ColocationTest, ANodeOutsideTheZoneOfItsMachineIsRefused) {
+  Make("abca", "abc");
+  EXPECT_EQ(VerdictOn({.add = {{{4}, "a"}}}), "fine");
+  EXPECT_EQ(VerdictOn({.add = {{{4}, ""}}}), "refused");
   const absl::Status refusal = MakePlan(*view_, {.add = {{{4}, ""}}}, statistics_).status();
   EXPECT_EQ(FailureReasonOf(refusal), FailureReason::kNeedsZones);
   EXPECT_THAT(std::string(refusal.message()), testing::EndsWith("plan again with --zone 0000000000000004=a"));
@@ -107,11 +149,13 @@ TEST_F(ColocationTest, EachRegionIsJudgedByItsOwnMachines) {
   const MemberChanges copies = {.placements = {{"default", {{"west", 3}}}}};
   Make("abcdexxy", "-----");
   Apply(AddWest(6, 8));
-  EXPECT_EQ(VerdictOn(copies), "fine") << "the west cannot do better";
+  EXPECT_EQ(VerdictOn(copies), "fine") << "a quorum is four of the six copies";
+  EXPECT_EQ(VerdictOn({.placements = {{"default", {{"west", 3}}, "", /*local_quorums=*/true}}}), "refused")
+      << "the machine x would hold a write quorum";
   Make("aaaxxyz", "---");
-  EXPECT_EQ(VerdictOn(AddWest(4, 7)), "fine") << "it has no copies yet";
+  EXPECT_EQ(VerdictOn(AddWest(4, 7)), "warned") << "all copies are still on the machine a";
   Apply(AddWest(4, 7));
-  EXPECT_THAT(MakePlan(*view_, copies, statistics_).status().ToString(),
+  EXPECT_THAT(testing::PrintToString(MakePlan(*view_, copies, statistics_)->warnings),
               testing::HasSubstr("first apply a plan with --zone 0000000000000004=x"));
   Apply({.zone = {{{4}, "x"}, {{5}, "x"}, {{6}, "y"}, {{7}, "z"}}});
   EXPECT_EQ(VerdictOn(copies), "fine");
@@ -123,12 +167,12 @@ TEST_F(ColocationTest, NoZonesAreAdvisedForTwoRegionsOnOneMachine) {
   Apply({.placements = {{"default", {{"west", 1}}}}});
   ASSERT_TRUE(Found());
   EXPECT_EQ(Found()->nodes, (std::vector<NodeId>{{1}, {5}}));
-  EXPECT_EQ(Found()->ZoneOptions(), "");
+  EXPECT_EQ(Found()->PlanOptions(), "");
 }
 
 TEST_F(ColocationTest, ZonesAreQuotedAndCutOff) {
   const Colocation found = {.zones = {{{1}, "Ada's rack"}, {{2}, "b"}}};
-  EXPECT_EQ(found.ZoneOptions(1), "--zone 0000000000000001='Ada'\\''s rack', and so on for 1 more");
+  EXPECT_EQ(found.PlanOptions(1), "--zone 0000000000000001='Ada'\\''s rack', and so on for 1 more");
 }
 
 TEST_F(ColocationTest, AFallbackMayShareOnlyTheMachineOfTheReplicaThatItStandsInFor) {

@@ -56,12 +56,10 @@ TEST_F(MachinesInTheBook, ANodeThatHasRebootedKnowsItsNeighbours) {
   EXPECT_EQ(Of(1), "boot:own");
 }
 
-TEST(MachineGate, HoldsBackOnlyDeclaredMachinesWithoutZones) {
+TEST(MachineGate, HoldsBackSharedMachinesWithoutZones) {
   MachineGate::Known known;
   for (uint64_t id = 1; id <= 4; ++id) known[{id}] = OnMachine(id, std::string(1, "-abca"[id]));
   MachineGate gate;
-  EXPECT_EQ(gate.ObstacleToForming(known), "");
-  known[{4}].machine.declared = true;
   EXPECT_THAT(gate.ObstacleToForming(known), testing::HasSubstr("node.zone = \"a\" at peer-4, and restart"));
   EXPECT_THAT(gate.ObstacleToForming(known), testing::HasSubstr("Set node.zone"));
 
@@ -70,6 +68,18 @@ TEST(MachineGate, HoldsBackOnlyDeclaredMachinesWithoutZones) {
   EXPECT_THAT(gate.TakeWarnings(), testing::ElementsAre(testing::HasSubstr("does not add node")));
   ++known[{4}].generation;
   EXPECT_TRUE(gate.MayJoin(*base, {.add = {{{4}, "a"}}}, known));
+}
+
+TEST(MachineGate, ThreeNodesFormAClusterOnOneMachineOrOnThree) {
+  for (const std::string machines : {"aaa", "aab", "abc"}) {
+    MachineGate::Known known;
+    for (uint64_t id = 1; id <= 3; ++id) known[{id}] = OnMachine(id, machines.substr(id - 1, 1));
+    MachineGate gate;
+    const std::string obstacle = gate.ObstacleToForming(known);
+    EXPECT_EQ(obstacle.contains("both run on a. Run nodes on a third machine"), machines == "aab")
+        << obstacle;
+    EXPECT_EQ(obstacle.empty(), machines != "aab");
+  }
 }
 
 }  // namespace
