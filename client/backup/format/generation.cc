@@ -102,6 +102,7 @@ void AddOptionalFields(const Generation& head, Json& json) {
   }
   if (head.retention_is_given) json["keep_given"] = true;
   if (head.packed_apart) json["packed_apart"] = true;
+  if (head.sloppy_is_chosen) json["sloppy_chosen"] = *head.sloppy_is_chosen;
   if (head.trimmed) json["trimmed"] = {{"packs", head.trimmed->packs}, {"pages", head.trimmed->pages}};
 }
 
@@ -114,6 +115,7 @@ void TakeOptionalFields(const Json& json, Generation& head) {
   }
   head.retention_is_given = json.contains("keep_given") && Take<bool>(json, "keep_given");
   head.packed_apart = json.contains("packed_apart") && Take<bool>(json, "packed_apart");
+  if (json.contains("sloppy_chosen")) head.sloppy_is_chosen = Take<bool>(json, "sloppy_chosen");
   if (!json.contains("trimmed")) return;
   head.trimmed = {Take<std::string>(json["trimmed"], "packs"), Take<std::string>(json["trimmed"], "pages")};
   if (!IdAt(head.trimmed->packs) || !IdAt(head.trimmed->pages)) throw Wrong{"\"trimmed\" names no lists"};

@@ -56,10 +56,11 @@ struct Generation {
   uint64_t bytes = 0;                    // of its chunks, each counted once
   uint64_t added_bytes = 0;              // of those that its run has stored
   Retention retention;                   // for the repository, until a later generation has another
-  bool retention_is_given = false;   // by an operator, in this backup or an earlier one; see has_retention
-  bool stops_old_prunes = false;     // format 5, as of every new generation; otherwise format 3
-  bool packed_apart = false;         // a pack has chunks of one keyspace only; false before 0.5
-  std::optional<TrimLists> trimmed;  // set: a prune has taken keyspaces out of `keyspaces`
+  bool retention_is_given = false;  // by an operator, in this backup or an earlier one; see has_retention
+  bool stops_old_prunes = false;    // format 5, as of every new generation; otherwise format 3
+  bool packed_apart = false;        // a pack has chunks of one keyspace only; false before 0.5
+  std::optional<bool> sloppy_is_chosen;  // as ClusterInfo says; unset before 0.9
+  std::optional<TrimLists> trimmed;      // set: a prune has taken keyspaces out of `keyspaces`
 
   // If not, nothing is pruned. Heads before 0.8 do not say whether the default values were chosen.
   bool has_retention() const { return retention_is_given || retention != Retention(); }

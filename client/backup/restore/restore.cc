@@ -1,6 +1,7 @@
 // The steps of a restore, in their order.
 #include "client/backup/restore/restore.h"
 
+#include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <algorithm>
 #include <set>
@@ -15,6 +16,7 @@
 #include "client/backup/restore/fit.h"
 #include "client/backup/restore/live_catalog.h"
 #include "client/backup/restore/new_keyspaces.h"
+#include "client/backup/restore/saved_quorums.h"
 #include "client/backup/restore/table_plan.h"
 #include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
@@ -62,6 +64,7 @@ class Restoring {
   std::optional<SavedCatalog> saved_catalog_;  // It is read only if the selection touches a table.
   TablePlan tables_;
   std::vector<KeyspaceChange> settings_;
+  std::vector<std::string> made_strict_;  // keyspaces that the backup has as sloppy
   ChunkTotals totals_;
   std::optional<Place> place_;  // set once it writes
   RestoreResult result_;
@@ -133,6 +136,8 @@ absl::StatusOr<bool> Restoring::Open(const Generation& generation) {
       Manifest::Open(store_, manifest_.generation, on_damage_, options_.progress);
   if (!manifest.ok()) return manifest.status();
   manifest_ = *std::move(manifest);
+  made_strict_.clear();
+  if (!SloppyIsChosen(generation)) made_strict_ = MakeStrict(manifest_.generation.keyspaces);
   saved_catalog_.reset();
   const auto catalog = std::ranges::find_if(generation.keyspaces, IsCatalog);
   if (catalog == generation.keyspaces.end() ||
@@ -306,6 +311,16 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, Client& cli
   const std::set<std::string> occupied = OccupiedKeyspaces(client, manifest_.generation, cluster);
   WarnOfGeneration(options_, history_, manifest_.generation);
   settings_ = SettingsToRestore(options_, manifest_.generation, cluster, occupied);
+  for (const std::string& name : made_strict_) {
+    const bool changes = std::ranges::contains(result_.created_keyspaces, name) ||
+                         std::ranges::contains(settings_, name, &KeyspaceChange::name);
+    if (!changes) continue;
+    options_.warn(absl::StrCat(
+        "keyspace ", name,
+        " is restored as strict. It was sloppy, as all keyspaces were by default before 0.8. To make it "
+        "sloppy again, run: gyre keyspace set ",
+        name, " --sloppy"));
+  }
   std::ranges::for_each(tables_.warnings, options_.warn);
   result_.resumed = was_begun && interrupted->overwrite == options_.overwrite;
   if (!result_.resumed && !options_.dry_run) status = ConfirmMixing(options_, manifest_.generation, occupied);

@@ -156,6 +156,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   if (const Generation* const latest = history->Latest(); latest != nullptr && latest->keys() > 0)
     nonempty_previous_ = latest->number;
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
+  generation.sloppy_is_chosen = cluster.sloppy_is_chosen;
   generation.packed_apart = true;
   generation.stops_old_prunes = true;
   SetRetention(*history, options_, generation, result_.warnings);

@@ -160,6 +160,9 @@ struct ClusterInfo {
       {};  ///< with regions, the keyspaces in the layout of `other_ring`
   /// If there are several `regions`, a sentence for each: what its loss would stop.
   std::vector<std::string> region_losses = {};
+  /// Every sloppy keyspace was chosen to be so. If false, some may be sloppy only because releases before 0.8
+  /// made them so. Those become strict once all members run 0.9.
+  bool sloppy_is_chosen = false;
 };
 /// Where a key lives.
 struct Location {

@@ -131,6 +131,9 @@ ClusterInfo WireStatus::Info() const {
       .layout_blocked = reply.layout_blocked(),
       .rebalance_waits_for = reply.rebalance_waits_for(),
       .last_backup_ms = reply.last_backup_ms()};
+  info.sloppy_is_chosen = std::ranges::any_of(topology.nodes(), [](const v1::Node& node) {
+    return node.member() && node.facts().sloppy_is_chosen();
+  });
   for (const v1::Advice& step : reply.advice()) {
     info.advice.push_back(
         {step.kind(), {step.nodes().begin(), step.nodes().end()}, step.problem(), step.command()});

@@ -28,6 +28,7 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
   if (!status->ok()) return;
   store_.Check();
   status->Update(bootstrap_.Load(persisted));
+  strict_default_.Load(persisted);
   status->Update(votes_.Load(persisted));
   status->Update(gossip_.Load(persisted));
   status->Update(former_.Load(persisted));
@@ -75,6 +76,7 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
   local_.Tick(now, out);
   stop_claim_.Tick(now, out);
   if (now.steady >= gossip_.next_round()) {
+    strict_default_.Update(out);
     gossip_.Round(now, local_.WantsAnswers(now), stop_claim_.holder(), out);
     bootstrap_.Round(out);
     gossip_.GreetSeeds(now, out);
@@ -205,6 +207,7 @@ bool Membership::Install(Now now, control::Peer from, const control::LayoutPush&
   // A crash must not leave members without addresses: a removed node is awaited only if it is in the book.
   gossip_.PersistBookIfChanged(out);
   succession_.PersistLayout(out);
+  strict_default_.Update(out);
   if (was_taking_over && !take_over_.under_way()) take_over_.Answer(absl::OkStatus(), out);
   proposals_.LayoutChanged(now, out);
   return true;

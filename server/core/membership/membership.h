@@ -19,6 +19,7 @@
 
 #include "server/core/membership/agreement/proposals.h"
 #include "server/core/membership/agreement/stop_claim.h"
+#include "server/core/membership/agreement/strict_default.h"
 #include "server/core/membership/agreement/succession.h"
 #include "server/core/membership/agreement/upkeep.h"
 #include "server/core/membership/gossip/gossip.h"
@@ -132,6 +133,7 @@ class Membership {
   FormerMembers former_{known_};
   MachineWatch machines_{known_};
 
+  StrictDefault strict_default_{known_};
   Succession succession_{known_, post_, bootstrap_};
   TakeOver take_over_{known_, post_, random_, bootstrap_};
   Votes votes_{known_, post_, take_over_, store_};

@@ -87,7 +87,10 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                                            ? std::optional(from.facts().disk_free_bytes())
                                            : std::nullopt,
                     .disk_reserve_bytes = from.facts().disk_reserve_bytes(),
-                    .certificate_expires_s = from.facts().certificate_expires_s()},
+                    .certificate_expires_s = from.facts().certificate_expires_s(),
+                    .sloppy_is_chosen = from.facts().has_sloppy_is_chosen()
+                                            ? std::optional(from.facts().sloppy_is_chosen())
+                                            : std::nullopt},
           .name = from.name(),
           .region = from.region(),
           .machine = {from.machine()}};
@@ -426,6 +429,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   if (from.disk_free_bytes) to.set_disk_free_bytes(*from.disk_free_bytes);
   to.set_disk_reserve_bytes(from.disk_reserve_bytes);
   to.set_certificate_expires_s(from.certificate_expires_s);
+  if (from.sloppy_is_chosen) to.set_sloppy_is_chosen(*from.sloppy_is_chosen);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

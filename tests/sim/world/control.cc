@@ -16,9 +16,10 @@ constexpr Duration kPersistAgain = Millis(200);
 }  // namespace
 
 void SimControl::Form(SimNode& node, const Layout& first) {
-  const EngineWrite fact = {Table::kMeta, MembershipKey("layout"),
-                            std::make_shared<const std::string>(EncodeLayout(first))};
-  const absl::Status formed = node.engine().Apply({&fact, 1}, Durability::kDisk, "");
+  const EngineWrite facts[] = {
+      {Table::kMeta, MembershipKey("layout"), std::make_shared<const std::string>(EncodeLayout(first))},
+      {Table::kMeta, StrictDefault::Key(), std::make_shared<const std::string>(EncodeRound(1))}};
+  const absl::Status formed = node.engine().Apply(facts, Durability::kDisk, "");
   assert(formed.ok());
   (void)formed;
   node.SetClusterId(first.cluster_id);

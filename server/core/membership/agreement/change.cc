@@ -121,6 +121,11 @@ struct Applier {
   absl::StatusOr<Layout> operator()(const LayoutChange::TakeOver&) const {
     return absl::InternalError("the voters do not choose a take-over");
   }
+  absl::StatusOr<Layout> operator()(const LayoutChange::MakeStrict&) const {
+    Layout next = SuccessorOf(newest);
+    for (KeyspaceSpec& keyspace : next.keyspaces) keyspace.strict |= keyspace.sloppy();
+    return next;
+  }
 };
 
 struct Shower {
@@ -143,6 +148,7 @@ struct Shower {
   bool operator()(const LayoutChange::Abort&) const { return false; }
   bool operator()(const LayoutChange::Finish&) const { return false; }
   bool operator()(const LayoutChange::TakeOver&) const { return false; }
+  bool operator()(const LayoutChange::MakeStrict&) const { return false; }
   bool operator()(const LayoutChange::GiveUp& give_up) const {
     return !give_up.nodes.empty() && std::ranges::includes(view.layout.given_up, give_up.nodes);
   }

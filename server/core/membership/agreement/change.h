@@ -58,7 +58,10 @@ struct LayoutChange {
   struct TakeOver {
     std::vector<NodeId> kept;  // sorted
   };
-  using What = std::variant<Create, Set, Drop, Members, Abort, Finish, GiveUp, TakeOver>;
+  // All sloppy keyspaces become strict. Nodes propose this by themselves (strict_default.h), and only as the
+  // successor of the layout for which it was due.
+  struct MakeStrict {};
+  using What = std::variant<Create, Set, Drop, Members, Abort, Finish, GiveUp, TakeOver, MakeStrict>;
   uint64_t ticket = 0;
   Instant deadline;
   What what;

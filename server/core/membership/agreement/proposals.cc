@@ -64,9 +64,10 @@ void Proposals::BeginUnasked(Now now, LayoutChange change, MembershipOutbox& out
 
 void Proposals::LayoutChanged(Now now, MembershipOutbox& out) {
   JudgeOffer(out);
-  // A new layout renews the votes, whoever had it chosen.
+  // A new layout renews the votes, whoever had it chosen. It may also have keyspaces that were made sloppy.
   if (!changes_.empty() && changes_.front().unasked &&
-      std::holds_alternative<LayoutChange::GiveUp>(changes_.front().change.what))
+      (std::holds_alternative<LayoutChange::GiveUp>(changes_.front().change.what) ||
+       std::holds_alternative<LayoutChange::MakeStrict>(changes_.front().change.what)))
     changes_.pop_front();
   Propose(now, out);
 }
@@ -253,7 +254,8 @@ void Proposals::TellOfUnasked(const absl::Status& status, MembershipOutbox& out)
       status.ok()
           ? ""
           : "A change of the layout that nodes make by themselves (a new node joins, the members become "
-            "voters, a rebalance goes back, or lost votes return) was not made; it is tried again: " +
+            "voters, a rebalance goes back, lost votes return, or keyspaces become strict) was not made; it "
+            "is tried again: " +
                 std::string(status.message());
   if (std::exchange(unasked_said_, sentence) != sentence && !sentence.empty()) out.log.push_back(sentence);
 }

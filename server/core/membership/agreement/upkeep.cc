@@ -7,6 +7,7 @@
 #include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/regions.h"
+#include "server/core/membership/agreement/strict_default.h"
 
 namespace gyre {
 namespace {
@@ -67,6 +68,7 @@ std::optional<LayoutChange::What> Upkeep::Due(Now now) {
   // With a next layout this node has a vote again; else the store of one more voter may not be lost.
   if (votes && votes_.Abstains() && (votes_.AwaitsNextLayout() || known_.HasRunFor(kStandsStill)))
     return LayoutChange::Finish{.renew = true};
+  if (member && StrictDefault::IsDue(known_)) return LayoutChange::MakeStrict{};
   return Join(now);
 }
 

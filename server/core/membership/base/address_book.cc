@@ -32,7 +32,7 @@ auto StateOf(const NodeInfoValue& info) {
       std::tie(info.generation, f.filling, f.dropping, f.refuses_writes, f.compactions_stopped, f.abstains,
                f.closed, f.layout_epoch, f.version, f.layout_vote_lost, f.damaged, f.damage,
                f.rebuild_obstacle, f.rebuild_awaits_consent, f.scrubbed_ms, f.cut_from, f.awaited_rebuilds,
-               f.rebuilds_next, f.last_backup_ms, f.stop_claimed_by));
+               f.rebuilds_next, f.last_backup_ms, f.stop_claimed_by, f.sloppy_is_chosen));
 }
 
 // A node that has missed such news might rebuild its own store at the wrong time.

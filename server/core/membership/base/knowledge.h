@@ -38,7 +38,8 @@ struct Knowledge {
   AddressBook book;
   FailureDetector detector;
   Moves moves;
-  LaneSteps lane;  // as this node's lane said last
+  LaneSteps lane;                 // as this node's lane said last
+  bool sloppy_is_chosen = false;  // the mark of agreement/strict_default.h
 };
 
 }  // namespace gyre

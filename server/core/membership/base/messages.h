@@ -56,7 +56,8 @@ struct NodeFactsValue {
   uint64_t refused_records = 0;               // LaneSteps::too_old
   std::optional<uint64_t> disk_free_bytes = {};
   uint64_t disk_reserve_bytes = 0;
-  int64_t certificate_expires_s = 0;  // since 1970; 0 without TLS
+  int64_t certificate_expires_s = 0;          // since 1970; 0 without TLS
+  std::optional<bool> sloppy_is_chosen = {};  // See agreement/strict_default.h. Unset: it has not said.
   bool operator==(const NodeFactsValue&) const = default;
 };
 

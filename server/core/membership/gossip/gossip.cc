@@ -97,6 +97,7 @@ control::Hello Gossip::HelloWith(std::vector<NodeInfoValue> known, bool answer_w
 void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_by, MembershipOutbox& out) {
   round_at_ = now.steady + (known_.view() ? FailureDetector::kRound : kGreetEvery);
   facts_.layout_epoch = known_.epoch();
+  facts_.sloppy_is_chosen = known_.sloppy_is_chosen;
   facts_.layout_vote_lost = known_.view() && known_.IsVoter() && votes_.Abstains();
   if (known_.view() && known_.layouts().IsOutsider(known_.self())) facts_.dropping = known_.lane.holds_data;
   if (known_.layouts().IsFormerMember(known_.self())) facts_.dropping = !local_.handed_over();
@@ -286,6 +287,7 @@ void Gossip::TellThatAllIsHandedOver(Now now, MembershipOutbox& out) {
   facts_.hints_for.clear();
   facts_.refused_records = known_.lane.too_old;
   facts_.layout_epoch = known_.epoch();
+  facts_.sloppy_is_chosen = known_.sloppy_is_chosen;
   known_.book.Beat(now.steady, facts_);
   const control::Hello hello = MakeHello(/*answer_wanted=*/true);
   for (const Member& member : known_.view()->layout.members) post_.Send(member.id, hello, out);

@@ -28,7 +28,8 @@ class ClusterOf : public testing::TestWithParam<int> {
     const Layout layout = FirstLayout(members);
     for (int i = 0; i < GetParam(); ++i) {
       cluster_.node(i).disk = {{"cluster/layout", EncodeLayout(layout)},
-                               {"cluster/known", EncodeNodes(known)}};
+                               {"cluster/known", EncodeNodes(known)},
+                               {StrictDefault::Key(), EncodeRound(1)}};
     }
     cluster_.faults() = {.loss = .1, .duplicate = .01, .delay_max = Millis(20)};
     cluster_.StartAll();

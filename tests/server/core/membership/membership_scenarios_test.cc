@@ -304,10 +304,12 @@ TEST(Later, FactsSpread) {
   cluster[0].SetFacts(
       {.keys = 10, .bytes = 20, .hints_for = {{NodeId{7}, 30}}, .layout_epoch = 0, .version = "1.2"});
   cluster.Run(Seconds(2));
-  EXPECT_EQ(
-      cluster[2].known().at(NodeId{1}).facts,
-      (NodeFactsValue{
-          .keys = 10, .bytes = 20, .hints_for = {{NodeId{7}, 30}}, .layout_epoch = 1, .version = "1.2"}));
+  EXPECT_EQ(cluster[2].known().at(NodeId{1}).facts, (NodeFactsValue{.keys = 10,
+                                                                    .bytes = 20,
+                                                                    .hints_for = {{NodeId{7}, 30}},
+                                                                    .layout_epoch = 1,
+                                                                    .version = "1.2",
+                                                                    .sloppy_is_chosen = true}));
 }
 
 TEST(Changing, KeyspacesComeAndGo) {
