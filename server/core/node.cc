@@ -279,6 +279,11 @@ void Node::Expect(std::span<const Input> inputs) {
 }
 
 void Node::Tick(Now now, Outbox& out) {
+  if (witnesses_.has_deferred()) {
+    for (FromPeer& request : witnesses_.TakeDeferred(now.steady)) {
+      if (!rolled_back()) Step(now, std::move(request), out);
+    }
+  }
   const Turn turn = TurnAt(now, out);
   replica_.rows().Evict();
   replica_.expected_hints().OnTick(now.steady);
@@ -298,6 +303,9 @@ void Node::Tick(Now now, Outbox& out) {
   replica_.state().OnTick(turn.now.steady);
   handoff_.SetPaused(replica_.state().awaits_first_heartbeat() ||
                      (replica_.refilling() && !replica_.cuts().known));
+  // A time that nobody has checked could put the reach, and with it all ballots, into the future.
+  if (layouts_.view != nullptr && clock_.agreed().checked())
+    acceptor_.right().RaiseReachAfterWrites(turn, HeartbeatSender::IntervalIn(layouts_.view->layout));
   for (BackgroundJob* const job : jobs_) {
     job->Tick(turn);
     PassOnNews(turn);
@@ -310,6 +318,7 @@ void Node::Tick(Now now, Outbox& out) {
 std::optional<Instant> Node::next_deadline() const {
   std::optional<Instant> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
   next = Earlier(next, feed_.next_deadline());
+  if (witnesses_.has_deferred()) next = Earlier(next, witnesses_.until());
   if (draining_ || rolled_back()) return next;
   for (const BackgroundJob* const job : jobs_) next = Earlier(next, job->next_deadline());
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());

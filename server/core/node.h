@@ -36,6 +36,7 @@
 #include "server/core/repair/vetter.h"
 #include "server/core/replica/page_intake.h"
 #include "server/core/replica/replica.h"
+#include "server/core/replica/rollback_witnesses.h"
 #include "server/core/watch/change_feed.h"
 
 namespace gyre {
@@ -123,6 +124,7 @@ class Node {
   void NoticeCleanup(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);
   void GivePages(const Turn& turn);
+  bool AwaitsWitness(const Turn& turn, const FromPeer& input) const;
   bool WorksByOther(const Turn& turn, FromPeer& input);
   void Adopt(Now now, Outbox& out, Layouts layouts);
 
@@ -135,6 +137,7 @@ class Node {
   Headroom headroom_;
   RequestRouter router_;
   Replica replica_;
+  RollbackWitnesses witnesses_;
   PageIntake intake_{replica_, router_};
   ClusterClock clock_;
   RegisterAcceptor acceptor_;

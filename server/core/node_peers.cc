@@ -19,7 +19,23 @@ bool Node::Hears(const Turn& turn, const FromPeer& input) {
   // The promise of a take-over may come from an older copy of the disk, which any peer's cut must still show.
   if (heartbeat == nullptr)
     return !replica_.state().awaits_first_heartbeat() && !layouts_.Abandons(input.from);
-  return heartbeats_.Admits(turn, input.layout.epoch, *heartbeat);
+  const bool is_first = replica_.state().awaits_first_heartbeat();
+  if (!heartbeats_.Admits(turn, input.layout.epoch, *heartbeat)) return false;
+  if (is_first) witnesses_.OnFirstHeartbeat(turn.now.steady);
+  return true;
+}
+
+// Whether `input` reads for a client, or asks for a vote, while this store may still turn out to be an older
+// copy.
+bool Node::AwaitsWitness(const Turn& turn, const FromPeer& input) const {
+  const auto& body = input.message.body;
+  if (const auto* const asked = std::get_if<peer::Propose>(&body))
+    return witnesses_.AwaitsReplicaOf(turn, asked->row_key);
+  if (KindOf(input.message.op) != OpKind::kCall) return false;
+  if (const auto* const fetch = std::get_if<peer::FetchRow>(&body))
+    return !fetch->hint_for && witnesses_.AwaitsReplicaOf(turn, fetch->row_key);
+  const auto* const page = std::get_if<peer::FetchPage>(&body);
+  return page != nullptr && witnesses_.AwaitsReplicaOf(turn, page->after);
 }
 
 void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
@@ -135,7 +151,10 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
           [&](peer::Vote& vote) {
             coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
           },
-          [&](peer::Reach& said) { voter_recovery_.OnReach(turn, from, input.layout.epoch, said); },
+          [&](peer::Reach& said) {
+            if (voter_recovery_.OnReach(turn, from, input.layout.epoch, said)) replica_.state().OnOlderCopy();
+            witnesses_.OnReach(turn.now.steady, from);
+          },
       },
       input.message.body);
 }
@@ -209,7 +228,7 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
 
 // Whether an operation on rows comes from a node that works by other layouts than this one, as far as who
 // holds what goes. Who is behind is refused, and learns so; what comes of who is ahead waits until this node
-// has its layout.
+// has its layout. A read that must await a witness waits here, too.
 bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
   const auto& body = input.message.body;
   const bool fetch = std::holds_alternative<peer::FetchRow>(body);
@@ -241,6 +260,8 @@ bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
   const bool vets = KindOf(input.message.op) == OpKind::kExchange && layouts_.moving();
   const bool reads = (fetch && !vets) || (page != nullptr && !page->move);
   if (reads && theirs.reads_other && !ours.reads_other) return refuse(kWrongLayout);
+  if (witnesses_.may_await(turn.now.steady) && AwaitsWitness(turn, input))
+    return witnesses_.Defer(input) || refuse(absl::StatusCode::kUnavailable);
   return false;
 }
 

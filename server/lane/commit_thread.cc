@@ -78,7 +78,10 @@ void CommitThread::CommitNow(Batch batch) {
   for (RowCommit& row : batch.rows)
     rows.push_back({std::move(row.row_key), std::move(row.before), std::move(row.after)});
   const Instant begun = SteadyInstant();
-  absl::Status status = store_.Commit(rows, FactsOf(batch), options_.durability);
+  // Peers are told a reach once it is saved. If a power cut could take it back, this store would look rolled
+  // back.
+  const Durability durability = batch.voter ? Durability::kDisk : options_.durability;
+  absl::Status status = store_.Commit(rows, FactsOf(batch), durability);
   if (options_.took) options_.took(SteadyInstant() - begun);
   batches_.fetch_add(1, std::memory_order_relaxed);
   rows_.fetch_add(rows.size(), std::memory_order_relaxed);

@@ -101,7 +101,7 @@ struct AfterOutageWithLateLink : AfterOutage {
     c.SetFilter([](size_t, size_t, const Message& message) { return !IsRepair(message); });
     c.Part({0, 1});
     for (const size_t node : {0u, 1u}) c.Start(node);
-    c.Run(Millis(500));
+    c.Run(RollbackWitnesses::kWaitMax + Millis(100));
   }
   Duration TimeOf(const DeleteCall& call) {
     const Instant begun = c.now();

@@ -23,6 +23,9 @@ TEST(RebalanceEnding, IsNotHeldUpByANodeThatVotesInSomeRanges) {
 
   cluster.Kill(absent);
   cluster.node(voter).LoseDisk();
+  // The floor then lies above all that the lost store had saved.
+  cluster.Run(Seconds(5));
+  cluster.Put(cluster.ReplicasOf("lock", "locks").back(), {.keyspace = "locks", .key = "lock", .value = "x"});
   cluster.Start(voter);
   cluster.node(voter).Push(NewLayouts{layouts});
   const RegisterAcceptor& acceptor = cluster.core(voter).acceptor();

@@ -418,6 +418,10 @@ TEST_F(RegisterTraces, AnOlderCopyOfADiskIsNoticed) {
   cluster.Run(Millis(50));
   EXPECT_EQ(Get(b), "UNAVAILABLE");
   cluster.Start(a);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(b).steps().older_copy; }));
+  cluster.Kill(b);
+  cluster.node(b).FillAnew();
+  cluster.Start(b);
   EXPECT_TRUE(GetsVote(b));
 }
 

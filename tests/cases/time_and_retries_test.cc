@@ -37,7 +37,7 @@ TEST_F(LocksAndClocks, ANodeThatStartsFastEndsNoLock) {
 TEST_F(LocksAndClocks, ANodeThatStartsSlowGrantsNoneUntilAThirdClockDecides) {
   cluster.Kill(c);
   RestartWithClock(a, -600'000);
-  cluster.Run(Seconds(2));
+  cluster.Run(RollbackWitnesses::kWaitMax + Seconds(1));
   const absl::Status refused = cluster.Ask(a, LockOf(300'000)).status;
   EXPECT_TRUE(absl::IsUnavailable(refused));
   EXPECT_TRUE(absl::StrContains(refused.message(), "Start the members that are down"));
@@ -85,7 +85,7 @@ TEST_F(LocksAndClocks, AGetOfAnAbsentKeyStoresNothing) {
   Put(a, "x");
   cluster.Kill(c);
   Restart(b);
-  cluster.Run(Seconds(1));
+  cluster.Run(RollbackWitnesses::kWaitMax + Seconds(1));
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(cluster.Get(a, {.keyspace = "r", .key = KeyOf(i)}).values.empty());
   cluster.Run(Seconds(1));
   EXPECT_EQ(cluster.RowsOnDisk(a), 1U);

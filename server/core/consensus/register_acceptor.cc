@@ -221,7 +221,7 @@ void RegisterAcceptor::Tidy(const Turn& turn) {
     EndPromise(turn, promise.first);
     return true;
   });
-  right_.RetryFailedSave(turn);
+  right_.SaveChanges(turn);
 }
 
 void RegisterAcceptor::CaughtUp(const Turn& turn, Timestamp promised) {

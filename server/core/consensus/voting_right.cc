@@ -47,19 +47,33 @@ void VotingRight::OnSaveEnded(const VoterState& saved, bool ok) {
   if (saved == current_) is_saving_ = false;
 }
 
-void VotingRight::RetryFailedSave(const Turn& turn) {
+void VotingRight::RaiseReachAfterWrites(const Turn& turn, Duration interval) {
+  if (commits_covered_ == replica_.commits_ended() || turn.now.steady < next_raise_at_) return;
+  commits_covered_ = replica_.commits_ended();
+  next_raise_at_ = turn.now.steady + interval;
+  current_.reach = std::max(current_.reach.Next(), Timestamp::FromMillis(turn.time_ms));
+  Save(turn);
+}
+
+void VotingRight::SaveChanges(const Turn& turn) {
   if (!is_saving_ && current_ != durable_ && replica_.disk().health().ok()) Save(turn);
+}
+
+Timestamp VotingRight::HeardOf(NodeId member) const {
+  const auto heard = current_.heard.find(member.value);
+  return heard == current_.heard.end() ? Timestamp() : heard->second;
 }
 
 bool VotingRight::OnReachHeard(const Turn& turn, NodeId member, const peer::Reach& said) {
   const bool older = !forgot() && said.of_you > reach_at_start_ &&
                      said.of_you < first_raised_to_.value_or(kTimestampInfinite);
-  const auto heard = current_.heard.find(member.value);
-  const bool news = said.reach > (heard == current_.heard.end() ? Timestamp() : heard->second);
   // As if that were saved already, so that the next vote waits until the catch-up is saved.
   if (older) current_.forgot = durable_.forgot = true;
-  if (news) current_.heard[member.value] = said.reach;
-  if (older || news) Save(turn);
+  if (said.reach > HeardOf(member)) current_.heard[member.value] = said.reach;
+  // The reach of a store that was lost must not look like that of a later one at the next start.
+  const bool inherits = !older && said.of_you > current_.reach;
+  if (inherits) current_.reach = said.of_you;
+  if (older || inherits) Save(turn);
   return older;
 }
 

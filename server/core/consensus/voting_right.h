@@ -23,7 +23,8 @@
 // timestamps the members have confirmed (Cuts::known).
 //
 // Each member also saves the highest reach that it has heard from each other member. If B reports a reach for
-// A that A's store never recorded, A is running on an older copy.
+// A that A's store never recorded, A is running on an older copy. A also raises its reach after it has stored
+// any rows, so this check covers ordinary keyspaces, too.
 #pragma once
 
 #include <cstdint>
@@ -54,17 +55,21 @@ class VotingRight {
   bool CanServe(const Turn& turn, const peer::FetchPage& page) const;
   // What is on disk.
   const VoterState& durable() const { return durable_; }
+  // The highest reach that this member has told, or 0.
+  Timestamp HeardOf(NodeId member) const;
 
   // Begins to save a higher reach if `ballot` comes close to it. Returns whether the reach on disk covers
   // `ballot`, so that it may be promised.
   bool ExtendReachTo(const Turn& turn, Timestamp ballot);
   // A batch with Outbox::voter has ended.
   void OnSaveEnded(const VoterState& saved, bool ok);
-  // To be called about once a second.
-  void RetryFailedSave(const Turn& turn);
+  // Begins to save a higher reach if rows were stored since the last time, but at most once in `interval`.
+  void RaiseReachAfterWrites(const Turn& turn, Duration interval);
+  // Saves what a failed batch has lost, or what was heard. To be called about once a second.
+  void SaveChanges(const Turn& turn);
 
   // A member has told its reach, and the highest that it has heard from this node. Returns true if that
-  // shows this store to be an older copy.
+  // shows this store to be an older copy. The member's reach is left to SaveChanges.
   bool OnReachHeard(const Turn& turn, NodeId member, const peer::Reach& said);
   // No forgotten promise is above `promised`, which therefore becomes part of the reach.
   void OnCaughtUp(const Turn& turn, Timestamp promised);
@@ -83,6 +88,8 @@ class VotingRight {
   VoterState durable_;
   bool is_saving_ = false;  // `current_` is on its way to the disk.
   KeySpans caught_up_;
+  uint64_t commits_covered_ = 0;  // Replica::commits_ended at the last RaiseReachAfterWrites
+  Instant next_raise_at_;
   // A peer that reports a reach between these two proves that this store is an older copy.
   Timestamp reach_at_start_;
   std::optional<Timestamp> first_raised_to_;

@@ -163,7 +163,7 @@ struct LaneSteps {
   uint64_t too_old = 0;    // records that it offered and nobody took: from before the others' stable cut
   bool filling = false;    // its store was lost, and it has not compared it with all replicas yet
   bool unchecked = false;  // it has yet to hear whether its store is an older copy
-  bool older_copy = false;  // the members' stable cut shows that its store was set back (RollbackCheck)
+  bool older_copy = false;  // a member has shown that its store was set back (RollbackCheck)
   bool holds_data = false;  // it is a member, or has yet to hand over the rows and hints that it got as one
   bool hands_over = false;  // it may have rows that have moved, and is not stuck with them
   bool forgot = false;      // it has lost its votes in linearizable keyspaces

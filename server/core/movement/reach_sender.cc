@@ -33,11 +33,9 @@ void ReachSender::SendToSome(const Turn& turn, OpId question, const std::set<Nod
 }
 
 void ReachSender::SendTo(const Turn& turn, NodeId node, OpId question) {
-  const VoterState& durable = right_.durable();
-  const auto heard = durable.heard.find(node.value);
   turn.Send(node, 0,
-            peer::Reach{.reach = durable.reach,
-                        .of_you = heard == durable.heard.end() ? Timestamp() : heard->second,
+            peer::Reach{.reach = right_.durable().reach,
+                        .of_you = right_.HeardOf(node),
                         .votes = right_.CanVoteEverywhere(),
                         .asks = question,
                         .answers = askers_[node].question,

@@ -4,7 +4,7 @@
 // gives a node that has lost its store its blanket promise. The same message carries the questions and
 // answers of voter_recovery.h, and the token of consensus/short_round.h.
 //
-// Each receiver writes a new reach to its disk, and under load there is one every second. So in a large
+// Under load there is a new reach every second, and each receiver writes it to its disk. So in a large
 // cluster only neighbours (layout/neighbours.h) hear each one, and the other members one in ten seconds.
 #pragma once
 

@@ -46,7 +46,7 @@ void VoterRecovery::Plan(const Turn& turn) {
   const bool renewed = last != nullptr && last != turn.view() && PlaceAlike(last->layout, view.layout);
   if (!renewed) parts_.acceptor.CaughtUpIn({}, Timestamp());
   if (last == nullptr || moving_ || !DifferOnlyInVoters(last->layout, view.layout)) answers_since_ = epoch_;
-  if (has_registers_) neighbours_ = NeighboursOf(view, turn.self);
+  neighbours_ = NeighboursOf(view, turn.self);
   comparisons_.clear();
   question_ = 0;
   closed_ = false;
@@ -90,8 +90,9 @@ bool VoterRecovery::synced() const {
 
 void VoterRecovery::Tick(const Turn& turn) {
   if (!parts_.acceptor.right().forgot()) damage_accepted_ = false;
-  if (!has_registers_) return FinishIfNothingWasLost(turn);
-  if (stage_ != Stage::kDone && turn.now.steady >= advance_at_) Advance(turn);
+  if (turn.view() == nullptr) return;
+  if (!has_registers_) FinishIfNothingWasLost(turn);
+  if (has_registers_ && stage_ != Stage::kDone && turn.now.steady >= advance_at_) Advance(turn);
   if (!sender_.TakeTurn(turn.now.steady)) return;
   parts_.acceptor.Tidy(turn);
   sender_.SendToSome(turn, question_, neighbours_);
@@ -237,12 +238,19 @@ void VoterRecovery::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome
   if (!CompareNext(turn)) advance_at_ = {};
 }
 
-void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
-  if (!has_registers_ || !turn.layouts.HasMember(from)) return;
-  if (parts_.acceptor.right().OnReachHeard(turn, from, reach)) {
+bool VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
+  if (!turn.layouts.HasMember(from)) return false;
+  const bool is_older = parts_.acceptor.right().OnReachHeard(turn, from, reach);
+  if (is_older) {
     parts_.proposer.StartOver(turn);
     Plan(turn);
   }
+  if (has_registers_) OnVoterMessage(turn, from, epoch, reach);
+  return is_older;
+}
+
+void VoterRecovery::OnVoterMessage(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
+  parts_.acceptor.right().SaveChanges(turn);
   parts_.acceptor.tokens().OnReceived(from, reach.token);
   const bool knows_layout = epoch >= answers_since_ && epoch <= epoch_;
   if (question_ != 0 && reach.answers == question_ && knows_layout && turn.Up(from)) {
@@ -257,7 +265,7 @@ void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const
 
 // Without linearizable keyspaces there is nothing to forget, if no member knows a later layout.
 void VoterRecovery::FinishIfNothingWasLost(const Turn& turn) {
-  if (turn.view() == nullptr || !parts_.acceptor.right().forgot()) return;
+  if (!parts_.acceptor.right().forgot()) return;
   const auto agrees = [&](const Member& member) {
     const auto heard = peer_epochs_.find(member.id);
     return member.id == turn.self || (heard != peer_epochs_.end() && heard->second == epoch_) ||
@@ -267,9 +275,9 @@ void VoterRecovery::FinishIfNothingWasLost(const Turn& turn) {
     parts_.acceptor.CaughtUp(turn, Timestamp());
 }
 
-// Before any proposal, so that an older copy of a disk is noticed before it votes.
+// Before any request, so that an older copy of a disk is noticed before it answers one.
 void VoterRecovery::OnPeerUp(const Turn& turn, NodeId node) {
-  if (has_registers_) sender_.SendTo(turn, node, question_);
+  if (node != turn.self) sender_.SendTo(turn, node, question_);
 }
 
 void VoterRecovery::OnPeerLost(const Turn&, NodeId node) {

@@ -85,7 +85,8 @@ enum class LeftoverRows : uint8_t {
 };
 
 // A node that restarts may run on an older copy of its disk, with values that were deleted since. The first
-// heartbeat shows that: its GC watermark is above any cut that this disk has held.
+// heartbeat shows that: its GC watermark is above any cut that this disk has held. A newer copy lacks only
+// writes, and is noticed by the reach that a peer remembers (rollback_witnesses.h).
 //
 //   kWaiting ──▶ kTimedOut      Both lead to kPassed or kRolledBack. A later heartbeat can still lead from
 //                               kPassed to kRolledBack, which is final.
@@ -168,6 +169,10 @@ class ReplicaState {
   // The rollback check. `missed_cut` says that the heartbeat's GC watermark is above every cut that this
   // store should have held (DurableWatermarks::HasMissed). Returns false if the heartbeat must be ignored.
   bool CheckRollback(const Turn& turn, uint64_t senders_epoch, bool missed_cut);
+  // A peer knows a later reach of this node than its store does (consensus/voting_right.h).
+  void OnOlderCopy() {
+    if (role_ == MemberRole::kMember && !refilling()) rollback_ = RollbackCheck::kRolledBack;
+  }
   void OnNoPeers();
   void OnTick(Instant now);
   void OnHeartbeatAccepted(const Turn& turn);

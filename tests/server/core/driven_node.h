@@ -1,6 +1,7 @@
 // A node driven by hand, and the disk that it believes in.
 #pragma once
 
+#include <algorithm>
 #include <gtest/gtest.h>
 #include <map>
 #include <optional>
@@ -60,6 +61,9 @@ struct NodeTest : testing::Test {
     Settle();
   }
 
+  bool HasRegisters() const {
+    return std::ranges::any_of(node->layouts().view->layout.keyspaces, &KeyspaceSpec::linearizable);
+  }
   // Does all that is asked of this node itself but commits.
   void Settle() {
     for (bool more = true; more;) {
@@ -88,6 +92,7 @@ struct NodeTest : testing::Test {
           clock_said = state->clock;
           continue;
         }
+        if (std::holds_alternative<peer::Reach>(send.message.body) && !HasRegisters()) continue;
         if (send.to != kA) {
           sent.push_back(std::move(send));
           continue;

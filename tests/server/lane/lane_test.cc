@@ -253,6 +253,7 @@ TEST_F(LaneTest, AReadSeesOnlyWhatIsDurable) {
 TEST_F(LaneTest, AfterAFailedBatchWhatWaitsIsOnTopOfWhatTheDiskHolds) {
   Turn(StoreOf(1, "k", RecordOf("old", kB, Timestamp(5))));
   EndCommit();
+  EndCommit();  // The node has raised its reach.
   const RecordBytes old = rows_.at(RowKeyOf("k"));
   Turn(StoreOf(2, "k", RecordOf("lost", kB, Timestamp(6))),
        StoreOf(3, "new", RecordOf("lost", kB, Timestamp(6))));

@@ -12,7 +12,7 @@ void StoreCheck::Check() {
   if (known_.lane.epoch != 0 && !known_.lane.filling) filling_ = false;
   if (known_.lane.epoch != 0 && !known_.lane.unchecked) unchecked_ = false;
   if (known_.lane.older_copy)
-    older_copy_ = "the other members have all held a stable cut that this store never reached";
+    older_copy_ = "another member knows of a later state of this node than its store has";
   if (!known_.view()) return;
   const std::shared_ptr<const View>& reads = known_.layouts().reads();
   if (known_.moves.fetched() && !held_.empty()) held_.push_back(known_.view());

@@ -45,7 +45,7 @@ TEST(VotingRight, ReturnsRangeByRangeAndThenOnlyOnceItIsSaved) {
   EXPECT_EQ(now(), std::pair(kSaving, std::string("vs-s-")));
   voter.EndSave(/*ok=*/false);
   EXPECT_EQ(now(), std::pair(kSaving, std::string("vs-s-")));
-  voter.right.RetryFailedSave(voter.turn);
+  voter.right.SaveChanges(voter.turn);
   voter.EndSave(/*ok=*/true);
   EXPECT_EQ(now(), std::pair(kVoting, std::string("vsvse")));
   EXPECT_EQ(voter.right.durable(), (VoterState{.reach = Timestamp(77)}));
