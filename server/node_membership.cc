@@ -38,8 +38,8 @@ absl::StatusOr<std::unique_ptr<Membership>> LoadMembership(const Config& setting
                  .region = settings.node.region};
   config.self.machine = MachineLabelOf(settings);
   config.seeds = settings.cluster.seeds;
-  config.bootstrap_expect = settings.cluster.bootstrap_expect;
-  config.only_joins = !settings.cluster.bootstrap_expect_is_set && !config.seeds.empty();
+  config.bootstrap_expect = std::max(settings.cluster.bootstrap_expect, 1);
+  config.only_joins = settings.cluster.bootstrap_expect == 0 && !config.seeds.empty();
   config.random_seed = RandomSeed();
   config.auto_join = settings.cluster.auto_join;
   config.ignores_take_over = settings.cluster.ignore_take_over;

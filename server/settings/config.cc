@@ -330,7 +330,7 @@ absl::Status CheckTogether(GivenSettings& given, const Config& config) {
     return Wrong(given[b].where,
                  std::string(b) + " must differ from " + std::string(a) + ": both are " + given[a].text);
   }
-  if (config.node.reset_after_removal && (config.cluster.bootstrap_expect == 1 || config.cluster.auto_join)) {
+  if (config.node.reset_after_removal && (config.cluster.bootstrap_expect <= 1 || config.cluster.auto_join)) {
     return Wrong(given["node.reset_after_removal"].where,
                  "node.reset_after_removal needs a cluster.bootstrap_expect above 1, and no "
                  "cluster.auto_join: a removed node would form its own cluster, or join again");
@@ -346,10 +346,12 @@ absl::Status CheckTogether(GivenSettings& given, const Config& config) {
   return absl::OkStatus();
 }
 
+// Only the texts count, and not where they stand. So printed settings mean what the original ones meant.
 void StoreAll(const GivenSettings& given, Config& config) {
-  for (const Setting& setting : Settings())
-    setting.store(config, *ParseSetting(setting, given.at(setting.name).text));
-  config.cluster.bootstrap_expect_is_set = given.at("cluster.bootstrap_expect").where != kByDefault;
+  for (const Setting& setting : Settings()) {
+    const std::string& text = given.at(setting.name).text;
+    if (!IsUnset(setting, text)) setting.store(config, *ParseSetting(setting, text));
+  }
 }
 
 // A configuration file with every setting, each line saying where its value came from.
@@ -363,8 +365,9 @@ std::string PrintConfig(const GivenSettings& given) {
       section = SectionOf(setting);
     }
     const Given& value = given.at(setting.name);
+    const std::string name(setting.name.substr(section.size() + 1));
     std::string line =
-        std::string(setting.name.substr(section.size() + 1)) + " = " + ToToml(setting, value.text);
+        IsUnset(setting, value.text) ? "# " + name + " is unset" : name + " = " + ToToml(setting, value.text);
     line.resize(std::max(line.size() + 1, kCommentColumn), ' ');
     text += line + "# " + value.where + "\n";
   }
@@ -418,7 +421,8 @@ std::string Help() {
   std::string text = kGyredHelp;
   for (const Setting& setting : Settings()) {
     text += "\n  " + std::string(setting.name) + "\n      " + std::string(setting.help) + "\n      " +
-            Expected(setting) + "; default " + ToToml(setting, setting.initial) + "\n";
+            Expected(setting) + "; default " +
+            (IsUnset(setting, setting.initial) ? "unset" : ToToml(setting, setting.initial)) + "\n";
   }
   return text;
 }

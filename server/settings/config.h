@@ -28,7 +28,7 @@ enum class LogFormat : uint8_t { kText, kJson };
 // All settings, checked. Addresses are HOST:PORT, an IPv6 host in brackets. Defaults and limits:
 // settings_table.cc.
 struct Config {
-  struct {
+  struct Node {
     std::string data_dir;
     std::string name;  // as set, or else made from the name of the host
     std::string region;
@@ -38,30 +38,33 @@ struct Config {
     int per_machine = 1;
     bool reset_after_removal = false;
     int final_exit_code = 3;
+    bool operator==(const Node&) const = default;
   } node;
-  struct {
+  struct Listen {
     std::string client;
     std::string peer;
     std::string http;
     std::string advertise_client;  // where others reach listen.client; never a wildcard
     std::string advertise_peer;
     bool reflection = false;
+    bool operator==(const Listen&) const = default;
   } listen;
-  struct {
+  struct Cluster {
     std::vector<std::string> seeds;  // peer addresses
-    int bootstrap_expect = 0;
-    bool bootstrap_expect_is_set = false;
+    int bootstrap_expect = 0;        // 0: unset
     bool auto_join = false;
     bool ignore_take_over = false;
+    bool operator==(const Cluster&) const = default;
   } cluster;
-  struct {
+  struct Storage {
     Durability durability = Durability::kDisk;
     bool blob_files = false;
     std::chrono::milliseconds scrub_interval{0};  // 0: no regular scrubs
     uint64_t memory_bytes = 0;                    // one of these two is 0
     double memory_share = 0;                      // of what the machine or the control group allows
+    bool operator==(const Storage&) const = default;
   } storage;
-  struct {
+  struct Limits {
     size_t value_bytes = 0;
     size_t siblings = 0;
     size_t record_bytes = 0;  // at least a value and 64 KiB
@@ -78,20 +81,24 @@ struct Config {
     size_t network_bytes = 0;  // of each port
     std::chrono::milliseconds clock_drift{0};
     std::chrono::milliseconds thread_stall{0};
+    bool operator==(const Limits&) const = default;
   } limits;
-  struct {
+  struct Security {
     std::string ca;  // files; all three, or none
     std::string certificate;
     std::string key;
     std::vector<std::string> permissions;
     bool allow_insecure = false;
     bool on() const { return !ca.empty(); }
+    bool operator==(const Security&) const = default;
   } security;
-  struct {
+  struct Log {
     LogLevel level = LogLevel::kInfo;
     LogFormat format = LogFormat::kText;
     std::chrono::milliseconds slow_request{0};  // 0: none is told
+    bool operator==(const Log&) const = default;
   } log;
+  bool operator==(const Config&) const = default;
 };
 
 // What one command line asks for.

@@ -149,6 +149,10 @@ bool IsSection(std::string_view section) {
                      [&](const Setting& s) { return SectionOf(s) == section; });
 }
 
+bool IsUnset(const Setting& setting, std::string_view text) {
+  return text.empty() && (setting.kind == SettingKind::kNumber || setting.kind == SettingKind::kBytes);
+}
+
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text) {
   if (auto value = Understand(setting, text)) return *std::move(value);
   const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
@@ -217,9 +221,11 @@ std::string Expected(const Setting& setting) {
 }
 
 std::string ToToml(const Setting& setting, std::string_view text) {
-  const bool bare = setting.kind == SettingKind::kNumber || setting.kind == SettingKind::kSwitch ||
-                    (setting.kind == SettingKind::kMillis && ParseNumber(text));
-  if (bare) return std::string(text);
+  if (setting.kind == SettingKind::kSwitch) return std::string(text);
+  if (setting.kind == SettingKind::kNumber || setting.kind == SettingKind::kMillis) {
+    if (const std::optional<int64_t> number = ParseNumber(text))
+      return std::to_string(*number);  // TOML has no 007.
+  }
   if (setting.kind != SettingKind::kAddresses && setting.kind != SettingKind::kTexts) return Quoted(text);
   std::string list;
   const bool texts = setting.kind == SettingKind::kTexts;

@@ -49,7 +49,7 @@ enum class SettingKind : uint8_t {
 struct Setting {
   std::string_view name;  // section.name
   SettingKind kind;
-  std::string_view initial;
+  std::string_view initial;  // empty for a number or a size: the setting is unset by default
   int64_t min, max;
   std::vector<std::string_view> choices;
   std::string_view help;
@@ -63,6 +63,9 @@ std::span<const Setting> Settings();
 const Setting* FindSetting(std::string_view name);
 std::string_view SectionOf(const Setting& setting);
 bool IsSection(std::string_view section);
+
+// Whether `text` is the default of a setting that has no default value. Its field in Config is then 0.
+bool IsUnset(const Setting& setting, std::string_view text);
 
 // The value of `text`, or INVALID_ARGUMENT: "NAME must be …, not TEXT".
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text);

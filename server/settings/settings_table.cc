@@ -96,10 +96,11 @@ std::span<const Setting> Settings() {
       Within("cluster.seeds", kAddresses, "", 0, 64,
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
-      Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster, the same on each. If you leave it unset, a new node "
-             "with seeds only joins their cluster. If you write 1, it forms its own cluster at once",
-             [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
+      Within(
+          "cluster.bootstrap_expect", kNumber, "", 1, 64,
+          "number of nodes that form a new cluster, the same on each. If it is unset, a new node joins the "
+          "cluster of its seeds, or forms its own if it has none. With 1, it forms its own at once",
+          [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),

@@ -86,7 +86,7 @@ TEST_F(ConfigTest, WithoutAnythingTheDefaultsHold) {
   EXPECT_EQ(c.listen.advertise_client, "127.0.0.1:7400");
   EXPECT_EQ(c.listen.advertise_peer, "127.0.0.1:7401");
   EXPECT_THAT(c.cluster.seeds, IsEmpty());
-  EXPECT_EQ(c.cluster.bootstrap_expect, 1);
+  EXPECT_EQ(c.cluster.bootstrap_expect, 0);
   EXPECT_FALSE(c.cluster.auto_join);
   EXPECT_EQ(c.storage.durability, Durability::kDisk);
   EXPECT_EQ(c.limits.value_bytes, 1048576u);
@@ -336,7 +336,9 @@ TEST_F(ConfigTest, PrintConfigShowsValuesAndOriginsAndCanBeReadBack) {
   EXPECT_THAT(text, ContainsRegex("\nseeds = \\[\"a:1\", \"b:2\"\\] +# flag --cluster.seeds\n"));
   EXPECT_THAT(text, ContainsRegex("\nadvertise_peer = \"127.0.0.1:7401\" +# as listen.peer\n"));
   for (const Setting& setting : Settings()) {
-    EXPECT_THAT(text, HasSubstr(std::string(setting.name.substr(setting.name.find('.') + 1)) + " = "));
+    const std::string name(setting.name.substr(setting.name.find('.') + 1));
+    EXPECT_THAT(text,
+                HasSubstr(IsUnset(setting, setting.initial) ? "# " + name + " is unset" : name + " = "));
   }
 
   const auto again = Read({"--config", File("printed.toml", text)});
@@ -345,6 +347,65 @@ TEST_F(ConfigTest, PrintConfigShowsValuesAndOriginsAndCanBeReadBack) {
   EXPECT_EQ(again->config.node.weight, 4u);
   EXPECT_THAT(again->config.cluster.seeds, ElementsAre("a:1", "b:2"));
   EXPECT_EQ(again->config.limits.value_bytes, 1048576u);
+}
+
+// Texts that a setting of this kind may take, in the forms that people type.
+std::vector<std::string> SampleTextsOf(const Setting& setting) {
+  using enum SettingKind;
+  const std::string least = std::to_string(setting.min);
+  const std::string most = std::to_string(setting.max);
+  switch (setting.kind) {
+    case kText:
+      return {"a \"b\" \\ # é", ""};
+    case kAddress:
+    case kAddressOrNothing:
+      return {"[::1]:9", "localhost:9"};
+    case kNodeNameOrNothing:
+    case kRegionOrNothing:
+    case kHostLike:
+      return {"east-1", "default", ""};
+    case kAddresses:
+      return {"a:1,[::1]:2", ""};
+    case kTexts:
+      return {"ada  shop read,\n* * read+scan", "ada  shop 1MiB,\n* * 2MiB", ""};
+    case kNumber:
+      return {least, most, "0" + most};
+    case kMillis:
+      return {least, most, "0" + most, "10s"};
+    case kBytes:
+    case kMemory:
+      return {least, most, "2MiB", "1GiB", "12.5%"};
+    case kSwitch:
+      return {"true", "false"};
+    case kChoice:
+      return {setting.choices.begin(), setting.choices.end()};
+  }
+  return {};
+}
+
+TEST_F(ConfigTest, PrintedSettingsMeanWhatTheOriginalOnesMeant) {
+  // Returns false if gyred refuses these arguments.
+  const auto compare = [&](std::vector<std::string> arguments) {
+    arguments.emplace_back("--print-config");
+    const absl::StatusOr<Invocation> original = Read(arguments);
+    if (!original.ok()) return false;
+    const absl::StatusOr<Invocation> again = Read({"--config", File("printed.toml", original->text)});
+    EXPECT_TRUE(again.ok() && again->config == original->config) << again.status() << '\n' << original->text;
+    return true;
+  };
+  EXPECT_TRUE(compare({}));
+  EXPECT_TRUE(compare({"--cluster.seeds=a:1"}));
+  for (const Setting& setting : Settings()) {
+    int compared = 0;
+    for (const std::string& text : SampleTextsOf(setting)) {
+      const std::string flag = "--" + std::string(setting.name) + "=" + text;
+      compared += compare({flag});
+      // Some settings need others.
+      compared += compare({"--security.ca=ca", "--security.certificate=node", "--security.key=key",
+                           "--cluster.bootstrap_expect=3", flag});
+    }
+    EXPECT_GT(compared, 0) << setting.name;
+  }
 }
 
 TEST_F(ConfigTest, HelpNamesEverySettingAndVersionIsTheBuilds) {
@@ -359,7 +420,8 @@ TEST_F(ConfigTest, HelpNamesEverySettingAndVersionIsTheBuilds) {
 
 TEST_F(ConfigTest, EveryDefaultIsAValueItsSettingTakes) {
   for (const Setting& setting : Settings()) {
-    EXPECT_TRUE(ParseSetting(setting, setting.initial).ok()) << setting.name;
+    EXPECT_TRUE(IsUnset(setting, setting.initial) || ParseSetting(setting, setting.initial).ok())
+        << setting.name;
   }
 }
 
