@@ -26,7 +26,7 @@ if(NOT GYRE_ABSEIL_IS_QUIET)
   target_compile_options(gyre_sdk INTERFACE -Wno-cpp)  # Debian allows no such option in a pkg-config file
 endif()
 # The release that last changed the ABI; tests/client/sdk/abi_test.cc notices when a public type changes its size.
-set(GYRE_SOVERSION 0.8)
+set(GYRE_SOVERSION 0.9)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
                                           SOVERSION ${GYRE_SOVERSION})
 

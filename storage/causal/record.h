@@ -97,6 +97,8 @@ struct NamedWrite {
 struct CausalContext {
   VersionVector seen;
   std::optional<NamedWrite> own;
+  // When the values that the writer has seen expire. 0: never, or it has seen none. Not encoded beside `own`.
+  uint64_t expires_ms = 0;
   bool Covers(const Dot& dot) const { return seen.Covers(dot) || (own && dot == own->dot); }
   Timestamp Max() const { return own ? std::max(seen.Max(), own->dot.counter) : seen.Max(); }
   bool operator==(const CausalContext&) const = default;

@@ -3,6 +3,7 @@
 
 #include <absl/status/status.h>
 #include <cassert>
+#include <utility>
 
 #include "storage/format/bytes.h"
 #include "storage/format/failure_reason.h"
@@ -14,6 +15,14 @@ namespace {
 
 constexpr uint8_t kContextFormat = 1;
 constexpr uint8_t kHasOwn = 1;
+// An expiry is encoded as an own write that the vector covers anyway, with this mark and the time as its
+// write id. So the context keeps its meaning at a node of 0.8.
+constexpr uint64_t kExpiryMark = 0x7365'7269'7078'6500;
+
+std::optional<NamedWrite> OwnOrExpiryOf(const CausalContext& context) {
+  if (context.own || context.expires_ms == 0 || context.seen.empty()) return context.own;
+  return NamedWrite{context.seen.Highest(), {kExpiryMark, context.expires_ms}};
+}
 
 // Of the keyspace and key, which clients know: it stops mistakes, not malice.
 uint64_t Binding(uint32_t keyspace, std::string_view key) {
@@ -50,13 +59,14 @@ absl::Status Garbled() {
 }  // namespace
 
 std::string EncodeContext(const CausalContext& context, uint32_t keyspace, std::string_view key) {
-  const size_t own_bytes = context.own ? 8 + VarintBytes(context.own->dot.actor.incarnation) + 8 + 16 : 0;
+  const std::optional<NamedWrite> own = OwnOrExpiryOf(context);
+  const size_t own_bytes = own ? 8 + VarintBytes(own->dot.actor.incarnation) + 8 + 16 : 0;
   ByteWriter out(2 + 8 + VectorBytes(context.seen) + own_bytes + kChecksumBytes);
   out.Byte(kContextFormat);
-  out.Byte(context.own ? kHasOwn : 0);
+  out.Byte(own ? kHasOwn : 0);
   out.Fixed64(Binding(keyspace, key));
   out.Vector(context.seen);
-  if (context.own) WriteOwn(out, *context.own);
+  if (own) WriteOwn(out, *own);
   return out.Finish();
 }
 
@@ -76,6 +86,10 @@ absl::StatusOr<CausalContext> DecodeContext(std::string_view bytes, uint32_t key
   context.seen = in.Vector();
   if (flags == kHasOwn) context.own = ReadOwn(in);
   if (!in.AtEnd()) return Garbled();
+  if (context.own && context.own->write_id.high == kExpiryMark && context.own->write_id.low != 0 &&
+      !context.seen.empty() && context.own->dot == context.seen.Highest()) {
+    context.expires_ms = std::exchange(context.own, std::nullopt)->write_id.low;
+  }
   if (binding != Binding(keyspace, key)) {
     return WithFailureReason(absl::InvalidArgumentError("The causal context was made for another key or "
                                                         "keyspace; pass the one that was returned for this "

@@ -82,7 +82,8 @@ struct PutOptions {
   /// `may_have_been_sent`.
   uint64_t first_sent_at_ms = 0;
   /// Keeps the expiry of the current value; with siblings, the latest expiry. If the key has no value, the
-  /// other options and the keyspace decide. Outside linearizable keyspaces it costs a read.
+  /// other options and the keyspace decide. But if the value that `context` has seen has expired since, this
+  /// put expires at once. Outside linearizable keyspaces it costs a read.
   bool keep_expiry = false;
   /// If the condition does not hold, ValueFound(status) returns the key's current value. Needs the permission
   /// to read.
@@ -204,6 +205,9 @@ struct UpdateOptions {
   /// until the timeout. It does so only if the refused write cannot have been applied. If this is false, it
   /// returns the refusal instead.
   bool retry_at_sibling_limit = true;
+  /// Keeps the expiry of the value that was read, also in a keyspace with a time to live. `ttl` then applies
+  /// only if the key had no value.
+  bool keep_expiry = false;
 };
 
 /// The settings of a keyspace that never change.

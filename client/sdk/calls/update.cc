@@ -79,11 +79,13 @@ void Write(Updating& update, GetResult read, Resolved resolved, std::function<vo
     return update.client.AsyncDelete(update.key, del, written);
   }
   const uint64_t expiry = ExpiryOf(read);
+  const bool keeps_expiry = options.keep_expiry && !read.values.empty();
   const PutOptions put{.keyspace = options.keyspace,
                        .w = options.w,
                        .strict = options.strict,
                        .context = std::move(read.context),
-                       .ttl = options.ttl,
+                       .ttl = keeps_expiry ? std::nullopt : options.ttl,
+                       .expires_at_ms = keeps_expiry ? std::optional(expiry) : std::nullopt,
                        .timeout = options.timeout};
   InternalWrite{.else_expires_at_ms = expiry}.Start(update.client, update.key, *std::move(resolved), put,
                                                     written);

@@ -68,6 +68,13 @@ absl::Status CheckReplicas(const char* field, const std::optional<Replicas>& ask
              : rules::CheckCount(field, count, keyspace.name, rules::kReplicasMax);
 }
 
+// 0: never, or there are none.
+uint64_t LatestExpiryOf(const std::vector<Value>& siblings) {
+  if (siblings.empty()) return 0;
+  const auto [earliest, latest] = std::ranges::minmax_element(siblings, {}, &Value::expires_at_ms);
+  return earliest->expires_at_ms == 0 ? 0 : latest->expires_at_ms;
+}
+
 uint64_t VersionOf(const std::vector<Value>& siblings) {
   return siblings.empty() ? 0 : siblings.front().version;
 }
@@ -108,7 +115,8 @@ void MemoryKeyspace::Keep(const std::string& key, Siblings siblings) {
 
 // In a linearizable keyspace a context stands for one version.
 GetResult MemoryKeyspace::Shown(const std::string& key, Siblings siblings) const {
-  std::string context = ContextOf(key, {linearizable() ? VersionOf(siblings) : writes_});
+  std::string context =
+      ContextOf(key, linearizable() ? Seen{VersionOf(siblings)} : Seen{writes_, 0, LatestExpiryOf(siblings)});
   if (!linearizable()) {
     for (Value& value : siblings) value.version = 0;
   }
@@ -116,15 +124,16 @@ GetResult MemoryKeyspace::Shown(const std::string& key, Siblings siblings) const
 }
 
 std::string MemoryKeyspace::ContextOf(const std::string& key, Seen seen) const {
-  return absl::StrCat(TokenOf(settings_.name + '/' + key).value, " ", seen.up_to, " ", seen.own);
+  return absl::StrCat(TokenOf(settings_.name + '/' + key).value, " ", seen.up_to, " ", seen.own, " ",
+                      seen.expires_ms);
 }
 
 absl::StatusOr<MemoryKeyspace::Seen> MemoryKeyspace::SeenBy(const std::string& key,
                                                             const std::string& context) const {
   const std::vector<std::string> words = absl::StrSplit(context, ' ');
   Seen seen;
-  if (words.size() == 3 && absl::SimpleAtoi(words[1], &seen.up_to) && absl::SimpleAtoi(words[2], &seen.own) &&
-      ContextOf(key, seen) == context) {
+  if (words.size() == 4 && absl::SimpleAtoi(words[1], &seen.up_to) && absl::SimpleAtoi(words[2], &seen.own) &&
+      absl::SimpleAtoi(words[3], &seen.expires_ms) && ContextOf(key, seen) == context) {
     return seen;
   }
   return absl::InvalidArgumentError("context does not belong to this key");
@@ -156,6 +165,7 @@ std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::opti
           "if_version");
     if (linearizable()) if_version = seen->up_to;
     if (settings_.conflict == InMemory::Conflict::kSiblings) replaced = *seen;
+    replaced.expires_ms = seen->expires_ms;
   }
   const uint64_t found = VersionOf(siblings);
   if (if_version.value_or(found) == found) {
@@ -169,11 +179,11 @@ std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::opti
                  write.key, siblings, write.tell_value_found);
 }
 
-uint64_t MemoryKeyspace::ExpiryOf(const PutRequest& put, const Siblings& siblings, uint64_t now_ms) const {
-  if ((put.keep_expiry || put.delta) && !siblings.empty()) {
-    const auto [earliest, latest] = std::ranges::minmax_element(siblings, {}, &Value::expires_at_ms);
-    return earliest->expires_at_ms == 0 ? 0 : latest->expires_at_ms;
-  }
+uint64_t MemoryKeyspace::ExpiryOf(const PutRequest& put, const Siblings& siblings, const Seen& seen,
+                                  uint64_t now_ms) const {
+  const bool stays_expired = seen.expires_ms <= now_ms && settings_.conflict == InMemory::Conflict::kSiblings;
+  if (put.keep_expiry && seen.expires_ms != 0 && (stays_expired || siblings.empty())) return seen.expires_ms;
+  if ((put.keep_expiry || put.delta) && !siblings.empty()) return LatestExpiryOf(siblings);
   if (put.expires_at_ms) return *put.expires_at_ms;
   const auto ttl_ms = static_cast<uint64_t>(put.ttl.value_or(settings_.ttl).count());
   return ttl_ms == 0 ? put.else_expires_at_ms : now_ms + ttl_ms;
@@ -192,11 +202,12 @@ AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   const absl::StatusOr<int64_t> sum = put.delta ? SumOf(put, siblings) : 0;
   if (!sum.ok()) return Refused(sum.status(), put.key, siblings, /*tell_value=*/true);
 
-  const uint64_t expires_at_ms = ExpiryOf(put, siblings, now_ms);
+  const uint64_t expires_at_ms = ExpiryOf(put, siblings, replaced, now_ms);
   std::erase_if(siblings, [&](const Value& value) { return replaced.Covers(value); });
   if (absl::Status status = CheckRoomBeside(siblings, put.value); !status.ok()) return {.status = status};
   const uint64_t version = writes_ = std::max(writes_, put.version_above) + 1;
-  const Seen seen = siblings.empty() ? Seen{version} : Seen{replaced.up_to, version};
+  const uint64_t seen_expiry = linearizable() ? 0 : expires_at_ms;
+  const Seen seen = siblings.empty() ? Seen{version, 0, seen_expiry} : Seen{replaced.up_to, version};
   siblings.push_back({put.delta ? std::to_string(*sum) : put.value, absl::StrCat("memory:", version),
                       expires_at_ms, version});
   Keep(put.key, std::move(siblings));

@@ -34,6 +34,7 @@ class MemoryKeyspace {
   struct Seen {
     uint64_t up_to = 0;
     uint64_t own = 0;
+    uint64_t expires_ms = 0;  // of the values that it has seen; 0: never, or there were none
     bool Covers(const Value& value) const { return value.version <= up_to || value.version == own; }
   };
   using Siblings = std::vector<Value>;
@@ -49,7 +50,7 @@ class MemoryKeyspace {
   template <typename Write>
   std::optional<AttemptResult> Judge(const Write& write, std::optional<uint64_t> if_version,
                                      const Siblings& siblings, uint64_t now_ms, Seen& replaced) const;
-  uint64_t ExpiryOf(const PutRequest& put, const Siblings& siblings, uint64_t now_ms) const;
+  uint64_t ExpiryOf(const PutRequest& put, const Siblings& siblings, const Seen& seen, uint64_t now_ms) const;
 
   const InMemory::Keyspace settings_;
   const PartitionRule partition_;

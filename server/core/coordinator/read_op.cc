@@ -142,8 +142,9 @@ bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged,
   if (!record.ok()) {
     ReplyError(turn, record.status());
   } else if (HasSeen(record->seen, gather_.highest_cut(), client_has_seen_)) {
-    GetResult result = {TakeValues(*record, env().clock.Ms(turn.now), /*keys_only=*/false),
-                        EncodeContext(ContextOf(*record), keyspace_.id, call_.key)};
+    const uint64_t now_ms = env().clock.Ms(turn.now);
+    GetResult result = {TakeValues(*record, now_ms, /*keys_only=*/false),
+                        EncodeContext(ContextOfRead(*record, now_ms), keyspace_.id, call_.key)};
     if ((!answers_agree || turn.layouts.moving()) && StartWriteBack(turn, *merged)) {
       result_ = std::move(result);
     } else {

@@ -28,11 +28,28 @@ inline bool IsSuperseded(const Record& record, const WriteId& id) {
 // has no value at `now_ms`.
 inline std::optional<uint64_t> LatestExpiry(const Record& record, uint64_t now_ms) {
   std::optional<uint64_t> latest;
-  for (const Version* const version : VisibleVersions(record, now_ms)) {
-    if (version->expires_ms == 0) return 0;
-    latest = std::max(latest.value_or(0), version->expires_ms);
+  for (const Version& version : record.versions) {
+    if (version.expires_ms == 0) return 0;
+    if (version.expires_ms > now_ms) latest = std::max(latest.value_or(0), version.expires_ms);
   }
   return latest;
+}
+
+// The context of a read at `now_ms`.
+inline CausalContext ContextOfRead(const Record& record, uint64_t now_ms) {
+  CausalContext context = ContextOf(record);
+  context.expires_ms = LatestExpiry(record, now_ms).value_or(0);
+  return context;
+}
+
+// The expiry for a put that keeps it, or nullopt if there is none to keep. What the writer has read may have
+// expired since, and may have been erased. The put then must not bring it back. But a plain put replaces
+// values that its writer has not seen, and must not make those vanish.
+inline std::optional<uint64_t> KeptExpiry(const Record& record, const CausalContext* context, bool is_plain,
+                                          uint64_t now_ms) {
+  const std::optional<uint64_t> current = LatestExpiry(record, now_ms);
+  const uint64_t read = context != nullptr ? context->expires_ms : 0;
+  return read != 0 && (!current || (read <= now_ms && !is_plain)) ? read : current;
 }
 
 // Moves the values that have not expired at `now_ms` (since 1970) out of the record.

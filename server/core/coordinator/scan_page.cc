@@ -28,8 +28,10 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
       page.rows.push_back({.key = std::string(parts.key)});  // SettleOp reads its values.
     } else {
       if (values.empty()) continue;  // deleted or expired
-      page.rows.push_back({std::string(parts.key), std::move(values),
-                           EncodeContext(ContextOf(*record), keyspace.id, std::string(parts.key))});
+      const CausalContext context =
+          keyspace.linearizable() ? ContextOf(*record) : ContextOfRead(*record, now_ms);
+      page.rows.push_back(
+          {std::string(parts.key), std::move(values), EncodeContext(context, keyspace.id, parts.key)});
     }
     if (page.rows.size() == rows_max && &row != &merged.rows.back()) {
       page.next_cursor = row.row_key;

@@ -161,7 +161,9 @@ void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
   }
   PutCall& put = *request_.put();
   uint64_t expires_ms = request_.expires_ms;
-  if (put.keep_expiry) expires_ms = LatestExpiry(record, env().clock.Ms(turn.now)).value_or(expires_ms);
+  if (put.keep_expiry)
+    expires_ms =
+        KeptExpiry(record, request_.context_or_null(), env().clock.Ms(turn.now)).value_or(expires_ms);
   // Every version needs an id, by which the context of its writer's next put can name it.
   const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter.bits()} : put.write_id;
   // The mark makes both versions of a put go together. Plain versions need none, because the floor removes
@@ -183,24 +185,25 @@ void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
 
 // Encodes `base.record`, and replicates it unless it has grown beyond a limit.
 void WriteOp::ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
-                               const CausalContext& reply_context) {
+                               CausalContext&& reply_context) {
   RecordBytes record = std::make_shared<const std::string>(EncodeRecord(base.record));
   const RecordSize before = {siblings_before, base.row->latest ? base.row->latest->size() : 0};
   absl::Status status =
       CheckRecordGrowth(env().limits, before, {base.record.versions.size(), record->size()});
   if (status.ok() && coordinates_as_fallback()) status = local_.CheckHintFits(turn, base, record);
   if (!status.ok()) return Refuse(turn, status);
-  Replicate(turn, base, std::move(record), reply_context);
+  Replicate(turn, base, std::move(record), std::move(reply_context));
 }
 
 void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes record,
-                        const CausalContext& reply_context) {
+                        CausalContext&& reply_context) {
   assert(!found_.without_values || HasNoVersionOf(*record, *found_.merged.record));
   if (coordinates_as_fallback()) {
     if (absl::Status status = local_.CheckHintIsRecent(record); !status.ok()) return Refuse(turn, status);
   }
   stage_ = Stage::kReplicating;  // From here on, the write may take effect.
   result_.is_delete = request_.is_delete();
+  if (result_.expires_ms > turn.time_ms) reply_context.expires_ms = *result_.expires_ms;
   result_.context = EncodeContext(reply_context, request_.keyspace->id, request_.key());
   // A lingering write is charged for its record only, so it releases the other copies of values.
   found_.merged.record.reset();
@@ -350,12 +353,12 @@ void WriteOp::ReplicateEarlierAttempt(const Turn& turn, WriteBase& base) {
     return Replicate(turn, base, base.bytes,
                      record.tombstone() ? ContextOf(record) : request_.context.value_or(CausalContext{}));
   }
-  const CausalContext reply_context = ContextAfterWrite(record, earlier->dot, request_.context_or_null());
+  CausalContext reply_context = ContextAfterWrite(record, earlier->dot, request_.context_or_null());
   result_.expires_ms = earlier->expires_ms;
   // The mark tells replicas that other attempts of this put may still turn up.
   const bool marked = request_.is_retry() && !request_.is_plain() && MarkRetried(record, request_.write_id());
   Replicate(turn, base, marked ? std::make_shared<const std::string>(EncodeRecord(record)) : base.bytes,
-            reply_context);
+            std::move(reply_context));
 }
 
 void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {

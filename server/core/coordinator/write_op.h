@@ -91,9 +91,8 @@ class WriteOp final : public CallOp {
   peer::OrderCheck CheckNeeded() const;
   void Apply(const Turn& turn, const Dot& dot, Record& record);
   void ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
-                        const CausalContext& reply_context);
-  void Replicate(const Turn& turn, const WriteBase& base, RecordBytes record,
-                 const CausalContext& reply_context);
+                        CausalContext&& reply_context);
+  void Replicate(const Turn& turn, const WriteBase& base, RecordBytes record, CausalContext&& reply_context);
   void CheckQuorum(const Turn& turn);
   void StoreHintsAndEnd(const Turn& turn);
 

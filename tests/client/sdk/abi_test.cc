@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.8.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.9.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.
@@ -20,7 +20,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(KeyspaceInfo), 232u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
   EXPECT_EQ(sizeof(Leaver), 664u);
-  EXPECT_EQ(sizeof(ClusterInfo), 504u);
+  EXPECT_EQ(sizeof(ClusterInfo), 512u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);
   EXPECT_EQ(sizeof(Location), 96u);

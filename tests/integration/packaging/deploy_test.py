@@ -114,7 +114,7 @@ class DebianPackages(unittest.TestCase):
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
     def test_there_are_six(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-http", "gyre-server", "libgyre-dev", "libgyre0.8"])
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-http", "gyre-server", "libgyre-dev", "libgyre0.9"])
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
@@ -151,7 +151,7 @@ class DebianPackages(unittest.TestCase):
         self.assertIn('"/var/lib/gyre/node"', shown)
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
-                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.8", "lib/pkgconfig/gyre.pc",
+                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.9", "lib/pkgconfig/gyre.pc",
                      "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/gyre/v1/kv.proto",
                      "share/gyre/gyre/v1/admin.proto", "share/gyre/openapi.yaml", "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)

@@ -162,8 +162,8 @@ class Package(ClusterTest):
 
     def test_the_library_shows_its_interface_and_nothing_else(self):
         library = os.path.join(self.lib, "libgyre.so")
-        self.assertEqual(os.readlink(library), "libgyre.so.0.8")
-        self.assertIn("libgyre.so.0.8", self.tool("objdump", "-p", library).split("SONAME")[1].split("\n")[0])
+        self.assertEqual(os.readlink(library), "libgyre.so.0.9")
+        self.assertIn("libgyre.so.0.9", self.tool("objdump", "-p", library).split("SONAME")[1].split("\n")[0])
         names = self.tool("nm", "--dynamic", "--defined-only", "--demangle", library).splitlines()
         self.assertTrue(any("gyre::" in name and "Client::Connect" in name for name in names))
         # Weak symbols are what the compiler makes of templates of others; ours are strong.

@@ -387,6 +387,21 @@ TEST_F(Contract, APutTellsWhenItsValueExpires) {
   EXPECT_GT(In("brief").Put(key, "v")->expires_at_ms, 0u);
 }
 
+TEST_F(Contract, KeepingAnExpiryNeverExtendsIt) {
+  gyre::Client client = In("brief");
+  const uint64_t first = client.Put(key, "unread", {.ttl = 2s})->expires_at_ms.value();
+  const auto mark = [](const Strings&) { return std::optional<std::string>("marked"); };
+  ASSERT_EQ(client.Update(key, mark, {.ttl = 2h, .keep_expiry = true}), absl::OkStatus());
+  const gyre::GetResult read = client.Get(key).value();
+  EXPECT_EQ(read.values.at(0).expires_at_ms, first);
+  ASSERT_TRUE(Expires(client));
+  ASSERT_EQ(client.Put(key, "read", {.context = read.context, .keep_expiry = true}).status(),
+            absl::OkStatus());
+  EXPECT_THAT(Values(client), IsEmpty());
+  ASSERT_EQ(client.Update(key, mark, {.ttl = 2h, .keep_expiry = true}), absl::OkStatus());
+  EXPECT_GT(client.Get(key)->values.at(0).expires_at_ms, first + 7'000'000);
+}
+
 TEST_F(Contract, APutThatIsRepeatedUnderItsIdHappensOnce) {
   for (const char* keyspace : {"default", "exact"}) {
     gyre::Client client = In(keyspace);
