@@ -379,7 +379,7 @@ absl::Status RunningNode::Serve() {
                                                .credentials = credentials_,
                                                .reflection = config_.listen.reflection,
                                                .connections_max = config_.limits.connections,
-                                               .network_bytes = config_.limits.network_bytes});
+                                               .network_bytes = NetworkBytesOf(config_)});
   if (!servers.ok()) return servers.status();
   servers_ = *std::move(servers);
   recorder_.Restart();

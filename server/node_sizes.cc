@@ -18,6 +18,11 @@ void WarnOfRocks(const std::string& text) {
   if (budget.Take(SteadyNow())) spdlog::warn("RocksDB: {}", text);
 }
 
+uint64_t StoreMemoryOf(const Config& config, const Machine& machine) {
+  return config.storage.memory_bytes +
+         static_cast<uint64_t>(config.storage.memory_share * static_cast<double>(machine.memory_bytes));
+}
+
 uint64_t HintBytesOf(const Config& config) {
   if (config.limits.hint_share == 0) return config.limits.hint_bytes;
   const uint64_t disk_bytes = OwnPartOfMachine(config).disk_bytes;
@@ -38,11 +43,15 @@ MachineLabel MachineLabelOf(const Config& config) {
   return {std::string(MachineLabel::kBootPrefix) + ToString(TokenOf(boot)).substr(0, 12)};
 }
 
+size_t NetworkBytesOf(const Config& config) {
+  if (config.limits.network_bytes != 0) return config.limits.network_bytes;
+  const Machine machine = OwnPartOfMachine(config);
+  return NetworkBytesFor(StoreMemoryOf(config, machine), machine);
+}
+
 StoreSizes SizesOf(const Config& config) {
   const Machine machine = OwnPartOfMachine(config);
-  const auto share =
-      static_cast<uint64_t>(config.storage.memory_share * static_cast<double>(machine.memory_bytes));
-  StoreSizes sizes = SizesFor(config.storage.memory_bytes + share, machine);
+  StoreSizes sizes = SizesFor(StoreMemoryOf(config, machine), machine);
   sizes.rocks.blob_files = config.storage.blob_files;
   sizes.rocks.warn = WarnOfRocks;
   return sizes;

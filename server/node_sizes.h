@@ -12,6 +12,7 @@ namespace gyre {
 Machine OwnPartOfMachine(const Config& config);
 MachineLabel MachineLabelOf(const Config& config);
 StoreSizes SizesOf(const Config& config);
+size_t NetworkBytesOf(const Config& config);
 NodeLimits LimitsOf(const Config& config);
 // Also warns of each fact of the machine that cannot be learnt.
 void LogSizes(const Config& config, const StoreSizes& sizes);

@@ -125,4 +125,13 @@ StoreSizes SizesFor(uint64_t memory_bytes, const Machine& machine) {
   return sizes;
 }
 
+// The store has a quarter of the node's memory by default, so its size tells what the operator means the node
+// to have. If it has far more, the buffers must fit into the rest.
+size_t NetworkBytesFor(uint64_t memory_bytes, const Machine& machine) {
+  uint64_t bytes = memory_bytes / 4;
+  if (machine.memory_bytes != 0)
+    bytes = std::min(bytes, (machine.memory_bytes - std::min(machine.memory_bytes, memory_bytes)) / 12);
+  return std::clamp<uint64_t>(bytes, 64 << 20, 512 << 20);
+}
+
 }  // namespace gyre

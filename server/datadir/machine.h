@@ -43,5 +43,7 @@ struct StoreSizes {
 };
 // Block cache, memtables and row cache together take `memory_bytes`.
 StoreSizes SizesFor(uint64_t memory_bytes, const Machine& machine);
+// The network buffers of each port, beside a store of `memory_bytes`.
+size_t NetworkBytesFor(uint64_t memory_bytes, const Machine& machine);
 
 }  // namespace gyre

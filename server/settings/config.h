@@ -78,7 +78,7 @@ struct Config {
     size_t watch_bytes = 0;
     uint64_t disk_reserve_bytes = 0;
     size_t connections = 0;    // of each port
-    size_t network_bytes = 0;  // of each port
+    size_t network_bytes = 0;  // of each port; 0: unset
     std::chrono::milliseconds clock_drift{0};
     std::chrono::milliseconds thread_stall{0};
     bool operator==(const Limits&) const = default;

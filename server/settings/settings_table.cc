@@ -172,9 +172,9 @@ std::span<const Setting> Settings() {
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
              "maximum client connections, and separately peer connections; more are closed immediately",
              [](Config& c, const Value& v) { Take(v, c.limits.connections); }),
-      Within("limits.network_bytes", kBytes, "512MiB", 64 * kMiB, 1024 * kGiB,
-             "network buffer memory for clients, and separately for peers; beyond it, connections wait or "
-             "are closed",
+      Within("limits.network_bytes", kBytes, "", 64 * kMiB, 1024 * kGiB,
+             "network buffer memory for clients, and separately for peers; beyond it, calls are refused and "
+             "connections closed. If it is unset, a quarter of storage.memory, from 64MiB to 512MiB",
              [](Config& c, const Value& v) { Take(v, c.limits.network_bytes); }),
       Within("limits.clock_drift_ms", kMillis, "2000", 1000, 60'000,
              "maximum difference between two nodes' clocks, in milliseconds",

@@ -89,5 +89,14 @@ TEST(StoreSizes, ThreadsAndFilesFollowTheMachine) {
   EXPECT_EQ(small.file_bytes, 2 * kMebi);
 }
 
+TEST(NetworkBytes, FollowTheStoreAndFitBesideIt) {
+  EXPECT_EQ(NetworkBytesFor(256 * kMebi, {.memory_bytes = 1024 * kMebi}), 64 * kMebi);
+  EXPECT_EQ(NetworkBytesFor(256 * kMebi, {.memory_bytes = 65536 * kMebi}), 64 * kMebi);
+  EXPECT_EQ(NetworkBytesFor(1024 * kMebi, {.memory_bytes = 4096 * kMebi}), 256 * kMebi);
+  EXPECT_EQ(NetworkBytesFor(1024 * kMebi, {}), 256 * kMebi);
+  EXPECT_EQ(NetworkBytesFor(3328 * kMebi, {.memory_bytes = 4096 * kMebi}), 64 * kMebi);
+  EXPECT_EQ(NetworkBytesFor(16384 * kMebi, {.memory_bytes = 65536 * kMebi}), 512 * kMebi);
+}
+
 }  // namespace
 }  // namespace gyre
