@@ -20,6 +20,7 @@ from history import ACKNOWLEDGED, DELETE, PUT, REFUSED, UNKNOWN, value_of
 ATTEMPTS = 4
 BATCH = 40
 CALL_SECONDS = 4.0
+LIMIT_MS = 1500  # how long an attempt has to get its timestamp
 SHARED_KEYS = 400
 LONG_MS = 2 * 3600 * 1000
 # Of these the protocol says that nothing changed. All other failures, and no answer at all, leave the outcome open.
@@ -29,7 +30,10 @@ MIX = {"set": 30, "strict set": 20, "register": 20, "delete": 15, "short": 8, "l
 
 
 class Attempt:
-    """A write that is being made: the request, which stays the same however often it is sent."""
+    """A write that is being made, by the rules of docs/using/other-languages.md.
+
+    Without them, a delayed attempt may undo a later write.
+    """
 
     def __init__(self, key, name, request):
         self.key = key
@@ -38,10 +42,17 @@ class Attempt:
         self.reply = None  # once it is acknowledged
 
     def call(self, retry):
-        if isinstance(self.request, kv_pb2.DeleteRequest):
-            return {"delete": self.request}
-        self.request.retry = retry
-        return {"put": self.request}
+        """The next attempt. A retry follows an unknown outcome, after that attempt's limit has passed."""
+        request = self.request
+        now_ms = int(time.time() * 1000)  # At most one node's clock is wrong, so this is the cluster's time.
+        request.retry = retry
+        request.stamp_ms = request.stamp_ms or now_ms
+        request.timestamp_floor_ms = request.timestamp_limit_ms
+        request.timestamp_limit_ms = now_ms + LIMIT_MS
+        if isinstance(request, kv_pb2.DeleteRequest):
+            return {"delete": request}
+        request.begun_ms = request.stamp_ms if retry else 0
+        return {"put": request}
 
 
 class Load:
@@ -118,7 +129,10 @@ class _Client:
         """Makes these writes; as the SDK does, those with an open outcome again, elsewhere. Those that were acknowledged."""
         left = attempts
         for number in range(ATTEMPTS):
-            if not left or (number > 0 and self.load.ended.is_set()):
+            if not left:
+                break
+            limit_ms = max(attempt.request.timestamp_limit_ms for attempt in left)
+            if number > 0 and self.load.ended.wait(max(0.0, limit_ms / 1000 - time.time())):
                 break
             replies = self.ask([attempt.call(retry=number > 0) for attempt in left])
             again = []
