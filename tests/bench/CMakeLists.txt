@@ -29,7 +29,7 @@ add_executable(unary_load programs/unary_load.cc)
 target_link_libraries(unary_load PRIVATE etcd_proto gyre_proto)
 
 # Only their benchmarks build these. tests/lint notices if they no longer compile.
-foreach(program availability_load availability_locks availability_etcd)
+foreach(program availability_load availability_locks availability_etcd availability_contested)
   add_executable(${program} EXCLUDE_FROM_ALL programs/${program}.cc)
   target_link_libraries(${program} PRIVATE gyre_client)
 endforeach()
@@ -63,4 +63,4 @@ add_executable(scale_sim programs/scale_sim.cc)
 target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
 gyre_build_fast(scale_sim)
 
-gyre_use_rpc_pch(etcd_proto availability_etcd unary_load ceiling placement blocking_load)
+gyre_use_rpc_pch(etcd_proto availability_etcd availability_contested unary_load ceiling placement blocking_load)

@@ -50,6 +50,7 @@ from relays import Relays
 
 PROGRAMS = pathlib.Path(GYRED).parent / "tests/bench"
 KEYSPACES = ["siblings", "linearizable", "last-write-wins"]  # each is named after its conflict rule
+CONTESTED = "contested"  # plain gRPC clients on the healthy nodes, which put the same linearizable keys
 SETTINGS = {"storage": {"memory": "1GiB"}}  # the nodes share one machine
 SECONDS_BEFORE, FAULT_SECONDS, SECONDS_AFTER = 2, 6, 4
 ROW = "{:<10} {:<16} {:>6} {:>8} {:>8} {:>8} {:>8} {:>8} {:>9} {:>9} {:>11} {:>7}"
@@ -85,7 +86,8 @@ def run_clients(commands, during, environment=ENVIRONMENT):
 def measure(options, label, systems, endpoints, during, rate=None, keys=1000, timeout_ms=300, value_bytes=100):
     """Runs one client for each system, all at once. `label` begins the names of the CSV files."""
     def command(system):
-        program = [PROGRAMS / "availability_etcd"] if system == "etcd" else [options.load, system]
+        program = {"etcd": [PROGRAMS / "availability_etcd"],
+                   CONTESTED: [PROGRAMS / "availability_contested", "linearizable"]}.get(system, [options.load, system])
         csv = options.csv / f"{label}-{system}.csv" if options.csv else ""
         return [*program, (options.rate or 500) if rate is None else rate, keys, options.timeout_ms or timeout_ms, csv, *endpoints]
 
@@ -164,9 +166,15 @@ def hit_each_node(fault, options):
             for index in options.nodes or range(1, options.cluster_size + 1):
                 during = with_margins(lambda _: fault(cluster.nodes[index - 1].process))
                 label = f"{name}-{index}" + (f".{repeat + 1}" if repeat else "")
-                rounds[index, repeat] = measure(options, label, options.keyspaces, addresses(cluster), during)
-                wait_healthy(cluster)
-    for keyspace in options.keyspaces:
+                results = rounds[index, repeat] = {}
+                if options.keyspaces:
+                    results |= measure(options, label, options.keyspaces, addresses(cluster), during)
+                    wait_healthy(cluster)
+                if CONTESTED in options.systems:
+                    healthy = [address for number, address in enumerate(addresses(cluster), 1) if number != index]
+                    results |= measure(options, label, [CONTESTED], healthy, during)
+                    wait_healthy(cluster)
+    for keyspace in results:
         worst = max(rounds, key=lambda each: (bad_share(rounds[each][keyspace]), rounds[each][keyspace]["p999_ms"]))
         report(name, {keyspace: rounds[worst][keyspace]}, worst[0])
 
@@ -353,7 +361,7 @@ SCENARIOS = {**DEFAULT_SCENARIOS, "none": no_fault, "locks": locks, "overload": 
 
 def parse_options():
     parser = argparse.ArgumentParser("tests/bench/availability", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    systems = [*KEYSPACES, "etcd"]
+    systems = [*KEYSPACES, CONTESTED, "etcd"]
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", default=list(DEFAULT_SCENARIOS))
     parser.add_argument("--systems", nargs="+", choices=[*systems, "gyre"], default=systems, metavar="SYSTEM",
                         help=f"any of {', '.join(systems)}; gyre means the first three (default: all)")
@@ -399,7 +407,7 @@ def main():
     if options.scenarios:
         print(HEADER, flush=True)
     for scenario in options.scenarios:
-        if options.keyspaces:
+        if options.keyspaces or (CONTESTED in options.systems and scenario in PROCESS_FAULTS):
             SCENARIOS[scenario](options)
         if scenario in with_etcd:
             hit_etcd_leader(PROCESS_FAULTS[scenario], options)
