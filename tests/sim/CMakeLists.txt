@@ -1,13 +1,11 @@
 # The simulator: as a library, a test and a program.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(main|_test)\\.cc$")
-# The SDK's watcher, without the rest of the SDK. Some of its types have the names of the core's, so it is compiled apart.
-gyre_glob(watcher FALSE client/sdk/watch/*.cc)
-set_source_files_properties(${watcher} watch/watching_client.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-add_library(gyre_sim_world STATIC ${sources} ${watcher})
-target_include_directories(gyre_sim_world PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
+# Some types of the SDK have the names of the core's, so the files that use both are compiled apart.
+set_source_files_properties(sdk/sdk_client.cc watch/watching_client.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+add_library(gyre_sim_world STATIC ${sources})
 target_include_directories(gyre_sim_world PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe gyre_memory_engine)
+target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe gyre_memory_engine PRIVATE gyre_client)
 set_target_properties(gyre_sim_world PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 gyre_without_exceptions(gyre_sim_world)
 gyre_build_fast(gyre_sim_world)

@@ -66,11 +66,14 @@ int main(int argc, char** argv) {
   app.add_flag_callback(
       "--impaired", [&] { options.kind = gyre::sim::SimulationKind::kImpaired; },
       "one node is up, but impaired; calls through the others must succeed");
+  app.add_flag_callback(
+      "--any-client", [&] { options.kind = gyre::sim::SimulationKind::kAnyClient; },
+      "clients with any timeout and any clock meet delayed messages and a hung node");
   app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
   app.add_flag("--sets", options.sets, "clients add and remove members of sets, which are judged")
-      ->excludes("--recoveries", "--put-pages", "--aftermath", "--impaired");
+      ->excludes("--recoveries", "--put-pages", "--aftermath", "--impaired", "--any-client");
   app.add_flag("--regions", options.regions, "the members are at distant sites, with clients at each")
-      ->excludes("--nodes", "--aftermath", "--impaired");
+      ->excludes("--nodes", "--aftermath", "--impaired", "--any-client");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   std::vector<std::string> kinds;
   for (const gyre::sim::FaultKind& kind : gyre::sim::kFaultKinds) kinds.emplace_back(kind.name);

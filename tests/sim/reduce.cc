@@ -58,6 +58,7 @@ std::string CommandOf(const Options& options) {
   if (options.kind == SimulationKind::kRecoveries) command += " --recoveries";
   if (options.kind == SimulationKind::kAftermath) command += " --aftermath";
   if (options.kind == SimulationKind::kImpaired) command += " --impaired";
+  if (options.kind == SimulationKind::kAnyClient) command += " --any-client";
   if (options.kind == SimulationKind::kPutPages) command += " --put-pages";
   for (size_t i = 0; i < options.without.size(); ++i)
     command += (i == 0 ? " --without " : ",") + options.without[i];

@@ -18,6 +18,7 @@
 #include "tests/sim/recoveries.h"
 #include "tests/sim/regions/local_calls.h"
 #include "tests/sim/register_clients.h"
+#include "tests/sim/sdk/any_client.h"
 #include "tests/sim/watch/watchers.h"
 
 namespace gyre::sim {
@@ -312,6 +313,7 @@ Report Simulate(const Options& options) {
   assert(options.kind != SimulationKind::kScripted);
   if (options.kind == SimulationKind::kAftermath) return PlayAftermath(options);
   if (options.kind == SimulationKind::kImpaired) return PlayImpaired(options);
+  if (options.kind == SimulationKind::kAnyClient) return PlayAnyClient(options);
   const bool storm = options.kind == SimulationKind::kStorm;
   const int64_t slower = options.regions ? kSlowerWithRegions : kSlower;
   World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? slower : 1, options.kind,
@@ -332,6 +334,7 @@ void Batch::Run(const Options& options, bool twice) {
   ++seeds;
   aftermath = options.kind == SimulationKind::kAftermath;
   impaired = options.kind == SimulationKind::kImpaired;
+  any_client = options.kind == SimulationKind::kAnyClient;
   recoveries = options.kind != SimulationKind::kStorm;
   regions = options.regions;
   verdicts.Add(report.verdicts);
@@ -347,6 +350,7 @@ void Batch::Add(const Batch& other) {
   seeds += other.seeds;
   aftermath = aftermath || other.aftermath;
   impaired = impaired || other.impaired;
+  any_client = any_client || other.any_client;
   recoveries = recoveries || other.recoveries;
   regions = regions || other.regions;
   verdicts.Add(other.verdicts);
@@ -356,6 +360,12 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
+  if (any_client) {
+    if (counts[static_cast<size_t>(Count::kLateAttempts)] < seeds)
+      return "too little happened: few attempts were late";
+    const bool called = counts[static_cast<size_t>(Count::kCallsDue)] >= seeds * 10;
+    return called ? "" : "too little happened: few calls had to succeed";
+  }
   if (impaired) {
     const bool expired = counts[static_cast<size_t>(Count::kExpiredBesideFull)] >= seeds;
     if (!expired) return "too little happened: few values expired beside a full disk";
@@ -393,7 +403,7 @@ std::string Batch::Summary() const {
     if (counts[i] > 0 || (!recoveries && static_cast<Count>(i) < Count::kWatchEvents))
       text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
   text.back() = '.';
-  if (aftermath || impaired) return text;
+  if (aftermath || impaired || any_client) return text;
   text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger.";
   text += "\nExcused, and on no living disk: " + verdicts.Excused(/*on_living_disk=*/false) + ".";
   text += "\nExcused, but still on a living disk: " + verdicts.Excused(/*on_living_disk=*/true) + ".";

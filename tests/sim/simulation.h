@@ -52,6 +52,7 @@ struct Batch {
   bool recoveries = false;
   bool aftermath = false;
   bool impaired = false;
+  bool any_client = false;
   bool regions = false;
 
   void Run(const Options& options, bool twice);

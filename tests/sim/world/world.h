@@ -78,9 +78,10 @@ enum class Count : uint8_t {
   kFallbackSiblings,
   kKilobytesLacked,
   kKilobytesCarried,
-  // Only beside an impaired node.
+  // Only beside an impaired node, or with any client.
   kCallsDue,
   kExpiredBesideFull,
+  kLateAttempts,
   // Only with sets.
   kMembersPresent,
   kMembersAbsent,
@@ -159,6 +160,7 @@ inline constexpr std::array kCountNames = {"ok",
                                            "kB carried for them",
                                            "calls that had to succeed",
                                            "values expired beside a full disk",
+                                           "late attempts",
                                            "members of sets found present",
                                            "found absent",
                                            "regions cut off",
@@ -185,6 +187,7 @@ enum class SimulationKind : uint8_t {
   kPutPages,    // as kRecoveries, and most puts are first tried as pages
   kAftermath,   // one fault on a calm cluster (aftermath/aftermath.h)
   kImpaired,    // calls beside one impaired node (impaired/impaired.h)
+  kAnyClient,   // clients with any timeout and any clock (sdk/any_client.h)
 };
 
 class World {
