@@ -192,7 +192,20 @@ void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, Quorum::
 void RegisterProposer::AskTheRest(const Turn& turn, Round& round) {
   round.until = turn.now.steady + PatienceOf(round);
   WakeBy(round, round.until);
+  for (int slot = 0; slot < round.replicas.size(); ++slot) {
+    if (round.tally.quorum.Answered(slot) && MayPass(round.tally.results[static_cast<size_t>(slot)]))
+      HurryIfRefused(turn, round);
+  }
   Send(turn, round, std::exchange(round.unasked, 0));
+}
+
+// A has promised, B has promised a rival, and C hangs. The stage is not lost, but only C could complete it,
+// whereas B would take part in a round with a higher ballot. So C gets little more time than B has needed.
+void RegisterProposer::HurryIfRefused(const Turn& turn, Round& round) {
+  constexpr Duration kLeast = Millis(10);
+  if (round.stage != Stage::kPreparing && round.stage != Stage::kAccepting) return;
+  const Instant now = turn.now.steady;
+  WakeBy(round, now + kLeast * (1 + round.failures) + 2 * (now - round.begun));
 }
 
 void RegisterProposer::Send(const Turn& turn, const Round& round, Quorum::Slots slots) const {
@@ -245,6 +258,7 @@ void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::
   round.bar = std::max(round.bar, vote.ballot);
   tally.cut = std::max(tally.cut, vote.cut);
   tally.results[static_cast<size_t>(slot)] = vote.result;
+  if (MayPass(vote.result)) HurryIfRefused(turn, round);
   switch (round.stage) {
     case Stage::kLoading:
       return Begin(turn, round, /*may_shortcut=*/true);

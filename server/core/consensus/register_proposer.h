@@ -116,6 +116,7 @@ class RegisterProposer {
   void Enter(const Turn& turn, Round& round, Stage stage, Duration patience);
   void Ask(const Turn& turn, Round& round, Stage stage, Quorum::Slots unasked = 0);
   void AskTheRest(const Turn& turn, Round& round);
+  void HurryIfRefused(const Turn& turn, Round& round);
   void Send(const Turn& turn, const Round& round, Quorum::Slots slots) const;
   peer::Propose::Request RequestFor(const Round& round, NodeId node) const;
   static Duration SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
