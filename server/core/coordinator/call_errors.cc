@@ -50,6 +50,12 @@ absl::Status GroupIsUnknown() {
                   {0, 1});
 }
 
+absl::Status DiskIsOverloaded(NodeId node) {
+  return absl::ResourceExhaustedError(
+      "the disk of node " + ToString(node) +
+      " cannot keep up with its writes; nothing was changed. Send fewer or smaller ones at a time");
+}
+
 absl::Status WriteNotBegun(int need) {
   return WithAcks(absl::UnavailableError("the write could not start in time; nothing was changed. Try again"),
                   {0, need});

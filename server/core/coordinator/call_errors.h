@@ -39,6 +39,7 @@ absl::Status NodesDisagree();
 
 // RESOURCE_EXHAUSTED.
 absl::Status PartitionIsFull();
+absl::Status DiskIsOverloaded(NodeId node);
 absl::Status TooManyAnswersHeld(size_t bytes);  // See NodeLimits::answer_bytes.
 
 // Explains a missed quorum, as in "2 of 3 replicas are needed but only 1 can be reached (down: …)".

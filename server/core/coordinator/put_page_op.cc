@@ -118,6 +118,7 @@ absl::Status PutPageOp::CheckWritable(const Turn& turn) const {
       !replica.state().IsComplete(rows_.front().row_key, rows_.back().row_key + '\0'))
     return TakesNoPage("it is still fetching its rows");
   if (!replica.disk().room().ok()) return TakesNoPage("its disk refuses writes");
+  if (replica.disk_is_overloaded()) return TakesNoPage("its disk is overloaded");
   if (write_bound_ >= kTimestampMax) return TakesNoPage("it has no timestamp left");
   if (turn.view()->Keyspace(origin().keyspace) == nullptr) return TakesNoPage("its keyspace was dropped");
   return absl::OkStatus();

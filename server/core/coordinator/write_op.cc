@@ -83,6 +83,8 @@ void WriteOp::Run(const Turn& turn) {
   if (*load == LocalCopy::Load::kNotMergeable) return RestartLater(turn);
 
   // An ordinary put takes none of these branches.
+  if (env().replica.disk_is_overloaded() && MustSpareDisk(base))
+    return Refuse(turn, DiskIsOverloaded(turn.self));
   if (MustWaitAtGate(base)) return;
   if (request_.is_restore()) return Restore(turn, base);
   // A plain dot would replace all values, although this put may add none.
@@ -117,7 +119,10 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base, Timestamp above) {
   // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
   // earlier attempt or an objecting replica may have.
   const CausalContext* const context = request_.context_or_null();
-  const Timestamp bound = std::max({base.record.seen.Max(), context ? context->Max() : Timestamp(),
+  // The record notes the writer's own last put as superseded just below the new dot, and that must be above
+  // it.
+  const Timestamp own = context != nullptr && context->own ? context->own->dot.counter.Next() : Timestamp();
+  const Timestamp bound = std::max({base.record.seen.Max(), context ? context->Max() : Timestamp(), own,
                                     replica.watermarks().write_bound(), above});
   if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, bound); !status.ok())
     return Refuse(turn, status);
@@ -162,8 +167,8 @@ void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
   PutCall& put = *request_.put();
   uint64_t expires_ms = request_.expires_ms;
   if (put.keep_expiry)
-    expires_ms =
-        KeptExpiry(record, request_.context_or_null(), env().clock.Ms(turn.now)).value_or(expires_ms);
+    expires_ms = KeptExpiry(record, request_.context_or_null(), request_.is_plain(), env().clock.Ms(turn.now))
+                     .value_or(expires_ms);
   // Every version needs an id, by which the context of its writer's next put can name it.
   const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter.bits()} : put.write_id;
   // The mark makes both versions of a put go together. Plain versions need none, because the floor removes
@@ -203,7 +208,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   }
   stage_ = Stage::kReplicating;  // From here on, the write may take effect.
   result_.is_delete = request_.is_delete();
-  if (result_.expires_ms > turn.time_ms) reply_context.expires_ms = *result_.expires_ms;
+  if (result_.expires_ms) reply_context.expires_ms = *result_.expires_ms;
   result_.context = EncodeContext(reply_context, request_.keyspace->id, request_.key());
   // A lingering write is charged for its record only, so it releases the other copies of values.
   found_.merged.record.reset();
@@ -258,6 +263,16 @@ void WriteOp::StoreHintsAndEnd(const Turn& turn) {
   assert(was_sent());
   replicator_.StoreHints(turn, coordinates_as_fallback());
   End();
+}
+
+// A write can end before this node's disk has stored it, because the others have made its quorum, or have
+// refused it. Its client then sends the next one, so admission does not bound the queue for the disk. Small
+// writes still pass for a while, because they are seldom the cause.
+bool WriteOp::MustSpareDisk(const WriteBase& base) const {
+  constexpr size_t kSmallBytes = 4 << 10;
+  const size_t stored = base.row->latest ? base.row->latest->size() : 0;
+  const size_t added = request_.is_delete() ? 0 : request_.put()->value.size();
+  return stored + added > kSmallBytes || env().replica.disk_refuses_all();
 }
 
 bool WriteOp::MustWaitAtGate(const WriteBase& base) {

@@ -97,6 +97,7 @@ class WriteOp final : public CallOp {
   void StoreHintsAndEnd(const Turn& turn);
 
   // Steps that few writes take.
+  bool MustSpareDisk(const WriteBase& base) const;
   bool MustWaitAtGate(const WriteBase& base);
   bool StartsPreRead(const Turn& turn, const WriteBase& base);
   void CheckPreRead(const Turn& turn);

@@ -156,6 +156,8 @@ class Replica {
   }
   // So much waits for the disk that further records are refused. A hint or anti-entropy brings them later.
   bool disk_is_overloaded() const { return bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull; }
+  // Not even a small write that this node coordinates may be added.
+  bool disk_refuses_all() const { return bytes_on_the_way_ > kBytesOnTheWayFull + kBytesOnTheWayFull / 4; }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
   ExpectedHints& expected_hints() { return expected_hints_; }

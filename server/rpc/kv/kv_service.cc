@@ -66,6 +66,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   const size_t bytes = request.Length();
   Request parsed;
   if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
+  // gRPC would keep these bytes until the reply, and count them against limits.network_bytes.
+  const_cast<grpc::ByteBuffer&>(request).Clear();
   auto* const reactor = new Answer(backend_.admission, account_);  // deletes itself
   const auto done = [this, context, reactor, reply](const Shares::Charge& charge, CallResult result) {
     constexpr bool kReads = !std::is_same_v<Result, WriteResult>;
