@@ -109,8 +109,12 @@ class Campaign:
         """The bytes on its disk. Of a linearizable key only the values, because a read may raise its ballot."""
         calls = {(keyspace, key): node.admin.NodeDump.future(admin_pb2.NodeDumpRequest(keyspace=keyspace, key=key), timeout=30)
                  for keyspace, key in self.values}
-        return {name: [each.value.value for each in call.result().versions if each.value.value] if name[0] == "exact"
-                else call.result().record for name, call in calls.items()}
+        return {name: [self.state_of(name, each.value.value) for each in call.result().versions if each.value.value]
+                if name[0] == "exact" else call.result().record for name, call in calls.items()}
+
+    def state_of(self, name, register):
+        """Its version and value. A read may drop the remembered writes that lie between them: see storage/FORMAT.md."""
+        return register[1:9], register[-len(b"".join(self.values[name])):]
 
     def reset(self):
         for node in self.cluster.nodes:

@@ -39,6 +39,10 @@ def cut_to(then, now):
     return now
 
 
+def sloppy_keyspaces(cluster):
+    return [each.name for each in cluster.nodes[0].topology().keyspaces if not each.strict and each.conflict != "linearizable"]
+
+
 class Recorded:
     """Unpacks the files of the release that lies in `folder`."""
 
@@ -74,7 +78,9 @@ class Recorded:
 class Release(Recorded):
     def test_stores(self):
         rows = self.unpack("stores")
-        self.assert_holds(self.start_on_stores(), rows)
+        cluster = self.start_on_stores()
+        self.assert_holds(cluster, rows)
+        wait_until("no keyspace is sloppy", lambda: not sloppy_keyspaces(cluster))
 
     def test_backup(self):
         rows = self.unpack("backup")
@@ -82,6 +88,7 @@ class Release(Recorded):
             restored = cluster.cli("cluster", "restore", f"{self.scratch}/backup", seconds=120)
             self.assertEqual(restored.code, 0, restored)
             self.assert_holds(cluster, rows)
+            self.assertEqual(sloppy_keyspaces(cluster), [])
 
 
 class ReleaseWithTables(Release):

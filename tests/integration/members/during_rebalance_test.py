@@ -82,6 +82,7 @@ class DuringRebalance(ClusterTest):
         self.restart(self.nodes[:2])
         said = load.communicate(timeout=60)[0]
         self.assertEqual(load.returncode, 0, said)
+        tables.connection.close()  # The gateway may have ended it as idle.
         self.assertEqual(tables.must("Scan", TableName="visits")["Count"], 20)
 
 

@@ -62,9 +62,10 @@ def include_graph():
 def settings_table():
     said = run([GYRED, "--help"]).stdout.decode()
     rows = re.findall(r"^  ([a-z]+\.[a-z_]+)\n +(.*)\n +(.*); default (.*)\n", said, re.MULTILINE)
-    assert len(rows) == run([GYRED, "--print-config"]).stdout.count(b" = "), said
+    assert len(rows) == len(re.findall(rb" = | is unset ", run([GYRED, "--print-config"]).stdout)), said
     return "| setting | default | meaning | values |\n|---|---|---|---|\n" + "".join(
-        f"| `{name}` | `{default}` | {meaning} | {values} |\n" for name, meaning, values, default in rows)
+        f"| `{name}` | {default if default == 'unset' else f'`{default}`'} | {meaning} | {values} |\n"
+        for name, meaning, values, default in rows)
 
 
 class Manual(GeneratedPages):

@@ -33,7 +33,7 @@ def create_keyspaces(cluster):
 
 
 class Contract(unittest.TestCase):
-    CASES = 27
+    CASES = 28
 
     def assert_holds(self, skipped, steps=None, **setting):
         """`steps`: what to do when the program prints each of these lines."""

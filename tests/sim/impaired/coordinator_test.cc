@@ -65,7 +65,7 @@ TEST(ImpairedCoordinator, AllNodesLeaveASlowFirstReplicaAndReturnToIt) {
     return scene.cluster.core(slow).consensus().decided - before;
   };
   EXPECT_EQ(decided_by_first(), 0);
-  EXPECT_EQ(scene.forwards, 2);
+  EXPECT_EQ(scene.forwards, 3) << "the slow node fails over once";
   scene.cluster.delays = nullptr;
   scene.cluster.Run(Seconds(6));
   EXPECT_EQ(decided_by_first(), 3);
