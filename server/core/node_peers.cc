@@ -20,9 +20,9 @@ bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (heartbeat == nullptr)
     return !replica_.state().awaits_first_heartbeat() && !layouts_.Abandons(input.from);
   const bool is_first = replica_.state().awaits_first_heartbeat();
-  if (!heartbeats_.Admits(turn, input.layout.epoch, *heartbeat)) return false;
-  if (is_first) witnesses_.OnFirstHeartbeat(turn.now.steady);
-  return true;
+  const bool admitted = heartbeats_.Admits(turn, input.layout.epoch, *heartbeat);
+  if (is_first && !replica_.state().awaits_first_heartbeat()) witnesses_.OnFirstHeartbeat(turn.now.steady);
+  return admitted;
 }
 
 // Whether `input` reads for a client, or asks for a vote, while this store may still turn out to be an older

@@ -35,7 +35,7 @@ bool VotingRight::CanServe(const Turn& turn, const peer::FetchPage& page) const 
 }
 
 bool VotingRight::ExtendReachTo(const Turn& turn, Timestamp ballot) {
-  if (ballot.PlusMillis(kLeaseMs / 2) > (is_saving_ ? current_ : durable_).reach) {
+  if (ballot.PlusMillis(kLeaseMs / 2) > (saving_ ? current_ : durable_).reach) {
     current_.reach = std::max(current_.reach, ballot.PlusMillis(kLeaseMs));
     Save(turn);
   }
@@ -44,7 +44,7 @@ bool VotingRight::ExtendReachTo(const Turn& turn, Timestamp ballot) {
 
 void VotingRight::OnSaveEnded(const VoterState& saved, bool ok) {
   if (ok) durable_ = saved;
-  if (saved == current_) is_saving_ = false;
+  if (saved == saving_) saving_.reset();
 }
 
 void VotingRight::RaiseReachAfterWrites(const Turn& turn, Duration interval) {
@@ -56,7 +56,7 @@ void VotingRight::RaiseReachAfterWrites(const Turn& turn, Duration interval) {
 }
 
 void VotingRight::SaveChanges(const Turn& turn) {
-  if (!is_saving_ && current_ != durable_ && replica_.disk().health().ok()) Save(turn);
+  if (!saving_ && current_ != durable_ && replica_.disk().health().ok()) Save(turn);
 }
 
 Timestamp VotingRight::HeardOf(NodeId member) const {
@@ -96,7 +96,7 @@ void VotingRight::Save(const Turn& turn) {
   if (!first_raised_to_ && current_.reach > reach_at_start_) first_raised_to_ = current_.reach;
   std::erase_if(current_.heard,
                 [&](const auto& each) { return !turn.layouts.HasMember(NodeId{each.first}); });
-  is_saving_ = true;
+  saving_ = current_;
   turn.out.voter = current_;
 }
 

@@ -86,7 +86,7 @@ class VotingRight {
   const Replica& replica_;
   VoterState current_;
   VoterState durable_;
-  bool is_saving_ = false;  // `current_` is on its way to the disk.
+  std::optional<VoterState> saving_;  // The last state that is on its way to the disk.
   KeySpans caught_up_;
   uint64_t commits_covered_ = 0;  // Replica::commits_ended at the last RaiseReachAfterWrites
   Instant next_raise_at_;

@@ -51,6 +51,17 @@ TEST(VotingRight, ReturnsRangeByRangeAndThenOnlyOnceItIsSaved) {
   EXPECT_EQ(voter.right.durable(), (VoterState{.reach = Timestamp(77)}));
 }
 
+TEST(VotingRight, SavesAReachThatItHeardDuringAnotherSave) {
+  Voter voter({});
+  voter.right.ExtendReachTo(voter.turn, Timestamp(5));
+  EXPECT_FALSE(voter.right.OnReachHeard(voter.turn, kB, {.reach = Timestamp(9)}));
+  voter.EndSave(/*ok=*/true);
+  voter.right.SaveChanges(voter.turn);
+  ASSERT_TRUE(voter.out.voter.has_value());
+  voter.EndSave(/*ok=*/true);
+  EXPECT_EQ(voter.right.durable().heard.at(kB.value), Timestamp(9));
+}
+
 TEST(VotingRight, IsNotUsedBeforeTheConfirmedTimestampsAreKnown) {
   Voter voter({});
   voter.replica.watermarks().OnJoinBegun();
