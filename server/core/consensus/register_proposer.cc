@@ -193,8 +193,8 @@ void RegisterProposer::AskTheRest(const Turn& turn, Round& round) {
   round.until = turn.now.steady + PatienceOf(round);
   WakeBy(round, round.until);
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
-    if (round.tally.quorum.Answered(slot) && MayPass(round.tally.results[static_cast<size_t>(slot)]))
-      HurryIfRefused(turn, round);
+    const peer::VoteResult result = round.tally.results[static_cast<size_t>(slot)];
+    if (round.tally.quorum.Answered(slot) && result == peer::VoteResult::kOutbid) HurryIfRefused(turn, round);
   }
   Send(turn, round, std::exchange(round.unasked, 0));
 }
@@ -258,7 +258,7 @@ void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::
   round.bar = std::max(round.bar, vote.ballot);
   tally.cut = std::max(tally.cut, vote.cut);
   tally.results[static_cast<size_t>(slot)] = vote.result;
-  if (MayPass(vote.result)) HurryIfRefused(turn, round);
+  if (vote.result == peer::VoteResult::kOutbid) HurryIfRefused(turn, round);
   switch (round.stage) {
     case Stage::kLoading:
       return Begin(turn, round, /*may_shortcut=*/true);
