@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 
+#include "storage/format/failure_reason.h"
 #include "tests/cases/scripted_cluster.h"
 
 namespace gyre::cases {
@@ -15,11 +16,11 @@ TEST(SlowDisk, ACoordinatorRefusesLargeWritesBeforeTheyFillItsMemory) {
   c.node(0).StallDiskUntil(c.now() + Seconds(1));
   const std::string value(size_t{1} << 20, 'v');
   std::map<absl::StatusCode, int> answers;
-  std::string refusal;
+  absl::Status refusal;
   for (int i = 0; i < 200; ++i) {
     c.AskLater(0, PutCall{.key = KeyOf(i), .value = value}, [&](const CallResult& result) {
       ++answers[result.status.code()];
-      if (!result.status.ok()) refusal = result.status.ToString();
+      if (!result.status.ok()) refusal = result.status;
     });
     c.Run(Millis(2));
   }
@@ -27,7 +28,8 @@ TEST(SlowDisk, ACoordinatorRefusesLargeWritesBeforeTheyFillItsMemory) {
   c.Run(Seconds(2));
   EXPECT_THAT(answers, testing::ElementsAre(std::pair(absl::StatusCode::kOk, 128),
                                             std::pair(absl::StatusCode::kResourceExhausted, 72)));
-  EXPECT_THAT(refusal, testing::HasSubstr("cannot keep up with its writes; nothing was changed"));
+  EXPECT_EQ(FailureReasonOf(refusal), FailureReason::kDiskFull);
+  EXPECT_THAT(refusal.ToString(), testing::HasSubstr("cannot keep up with its writes; nothing was changed"));
 }
 
 }  // namespace

@@ -51,9 +51,12 @@ absl::Status GroupIsUnknown() {
 }
 
 absl::Status DiskIsOverloaded(NodeId node) {
-  return absl::ResourceExhaustedError(
-      "the disk of node " + ToString(node) +
-      " cannot keep up with its writes; nothing was changed. Send fewer or smaller ones at a time");
+  // The reason lets the client try another coordinator.
+  return WithFailureReason(
+      absl::ResourceExhaustedError(
+          "the disk of node " + ToString(node) +
+          " cannot keep up with its writes; nothing was changed. Send fewer or smaller ones at a time"),
+      FailureReason::kDiskFull);
 }
 
 absl::Status WriteNotBegun(int need) {

@@ -1,7 +1,7 @@
 // A call that another node coordinates. This node passes it on, and relays the result.
 //
 // If that node is silent (silent_peers.h) or its link breaks, a linearizable call *fails over*: it begins
-// again as a retry, which the next replica coordinates. That can happen more than once. An ordinary write is
+// again as a retry, which the next replica coordinates. That happens once at most. An ordinary write is
 // reported as unanswered as soon as its client may retry it.
 #pragma once
 

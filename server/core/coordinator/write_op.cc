@@ -83,7 +83,7 @@ void WriteOp::Run(const Turn& turn) {
   if (*load == LocalCopy::Load::kNotMergeable) return RestartLater(turn);
 
   // An ordinary put takes none of these branches.
-  if (env().replica.disk_is_overloaded() && MustSpareDisk(base))
+  if (env().replica.disk_is_overloaded() && !second_round_ && MustSpareDisk(base))
     return Refuse(turn, DiskIsOverloaded(turn.self));
   if (MustWaitAtGate(base)) return;
   if (request_.is_restore()) return Restore(turn, base);
