@@ -453,6 +453,8 @@ absl::StatusOr<Invocation> ReadConfig(std::span<const std::string> arguments,
     invocation.action = Invocation::Action::kPrintIdentity;
     return invocation;
   }
+  // Before the advertised addresses are derived, so that a saved copy still derives them.
+  if (flags->print == "--print-config") invocation.text = PrintConfig(given);
   if (auto status = CheckTogether(given, invocation.config); !status.ok()) return status;
   StoreAll(given, invocation.config);  // again: what is advertised is settled now
   if (flags->accept_damage && flags->print.empty()) invocation.action = Invocation::Action::kAcceptDamage;
@@ -460,7 +462,6 @@ absl::StatusOr<Invocation> ReadConfig(std::span<const std::string> arguments,
   for (const auto& [name, value] : given) invocation.texts.emplace(name, value.text);
   invocation.files = flags->files;
   if (flags->print == "--check-config") invocation.action = Invocation::Action::kCheck;
-  if (flags->print == "--print-config") invocation.text = PrintConfig(given);
   return invocation;
 }
 

@@ -334,15 +334,16 @@ TEST_F(ConfigTest, PrintConfigShowsValuesAndOriginsAndCanBeReadBack) {
   EXPECT_THAT(text, ContainsRegex("\nzone = \"a .\"b.\"\" +# " + file + ":2\n"));
   EXPECT_THAT(text, ContainsRegex("\nweight = 4 +# environment GYRE_NODE_WEIGHT\n"));
   EXPECT_THAT(text, ContainsRegex("\nseeds = \\[\"a:1\", \"b:2\"\\] +# flag --cluster.seeds\n"));
-  EXPECT_THAT(text, ContainsRegex("\nadvertise_peer = \"127.0.0.1:7401\" +# as listen.peer\n"));
+  EXPECT_THAT(text, ContainsRegex("\nadvertise_peer = \"\" +# default\n"));
   for (const Setting& setting : Settings()) {
     const std::string name(setting.name.substr(setting.name.find('.') + 1));
     EXPECT_THAT(text,
                 HasSubstr(IsUnset(setting, setting.initial) ? "# " + name + " is unset" : name + " = "));
   }
 
-  const auto again = Read({"--config", File("printed.toml", text)});
+  const auto again = Read({"--config", File("printed.toml", text), "--listen.peer=127.0.0.1:9"});
   ASSERT_TRUE(again.ok()) << again.status();
+  EXPECT_EQ(again->config.listen.advertise_peer, "127.0.0.1:9");
   EXPECT_EQ(again->config.node.zone, "a \"b\"");
   EXPECT_EQ(again->config.node.weight, 4u);
   EXPECT_THAT(again->config.cluster.seeds, ElementsAre("a:1", "b:2"));
