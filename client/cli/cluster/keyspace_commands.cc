@@ -117,6 +117,15 @@ void WarnOfTooFewNodes(Session& session, const KeyspaceInfo& keyspace, bool n_is
                             members == 1 ? " replica" : " replicas", " until you add nodes"));
 }
 
+// Call it after a keyspace was made sloppy.
+void WarnOfComingConversion(Session& session) {
+  const auto cluster = session.ClusterStatus();
+  if (!cluster.ok() || cluster->sloppy_is_chosen) return;
+  session.Warn(
+      "if a release before 0.8 has formed this cluster, all keyspaces become strict once all members run "
+      "0.9. Set --sloppy again after that upgrade");
+}
+
 // For create --if-not-exists. Prints the keyspace as it is, and warns of each changeable setting that differs
 // from `wanted`.
 void TellExisting(Session& session, KeyspaceInfo wanted) {
@@ -259,6 +268,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
     if (created.ok()) {
       session.ForgetContextsIn(made.name);
       WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
+      if (!flags->strict) WarnOfComingConversion(session);
     }
     Told(session, created);
   });
@@ -295,6 +305,7 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
                        .w = ReplicasOf("--w", flags->w),
                        .ttl_ms = TtlMsOf(flags->ttl),
                        .strict = strict->count() > 0 ? std::optional(flags->strict) : std::nullopt}));
+    if (!flags->strict) WarnOfComingConversion(session);
   });
 }
 

@@ -71,6 +71,18 @@ class MixedReleases(unittest.TestCase):
 
 
 @needs_programs("GYRED_RELEASED")
+class BeforeTheUpgrade(unittest.TestCase):
+    def test_sloppy_warns_that_the_upgrade_may_undo_it(self):
+        cluster = Cluster(1)
+        cluster.nodes[0].program = os.environ["GYRED_RELEASED"]
+        self.enterContext(cluster)
+        for command in (("set", "default"), ("create", "carts", "--n", "1")):
+            result = cluster.cli("keyspace", *command, "--sloppy")
+            self.assertEqual(result.code, 0, result)
+            self.assertIn(b"Set --sloppy again after that upgrade", result.stderr)
+
+
+@needs_programs("GYRED_RELEASED")
 class PlainWrites(unittest.TestCase):
     def test_both_releases_order_them_and_a_downgrade_loses_nothing(self):
         disks = self.enterContext(SmallDisks(3, 160 << 20))
