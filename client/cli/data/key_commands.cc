@@ -352,7 +352,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
         ->type_name("DURATION")
         ->check(NotEmpty());
     put->add_flag("--keep-expiry", flags->keep_expiry,
-                  "Keep the current expiry; --ttl then applies only to a new key");
+                  "Keep the expiry, even if it has passed since the get of --context; --ttl then applies "
+                  "only to a new key");
     CLI::Option* const if_version = AddIfVersion(*put, *flags);
     put->add_flag("--if-absent", flags->if_absent,
                   "Exit with 4 if the key exists (linearizable keyspaces only)")

@@ -174,7 +174,9 @@ std::string Formation::Obstacle(const Known& known) const {
   if (known.size() > static_cast<size_t>(expect_)) {
     return known_names + ", but cluster.bootstrap_expect is " + expect +
            ": no cluster is formed. If all of them " + "belong to it, set the number to " +
-           std::to_string(known.size()) + " on all and restart them." + kStartAgain;
+           std::to_string(known.size()) +
+           " on all and restart them. Otherwise stop them, remove their data directories and start just "
+           "those that belong together.";
   }
   if (known.size() == static_cast<size_t>(expect_) && !TokensFit(known)) {
     return known_names +

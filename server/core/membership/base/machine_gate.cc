@@ -36,9 +36,10 @@ const std::string& MachineGate::ObstacleToForming(const Known& known) {
   if (found->lacks_machines) {
     obstacle =
         "No cluster is formed, because " + found->problem +
-        ". Run nodes on a third machine. Or form the cluster with one node on each of the two machines, "
-        "apply gyre cluster plan --keyspace-n default=2, and then add the other nodes. No data is stored "
-        "yet, so stop the nodes and remove their data directories first.";
+        ". Run nodes on a third machine. Or form the cluster with one node on each of the two machines and "
+        "cluster.bootstrap_expect = 2, apply a plan with --keyspace-n default=2, and then add the other "
+        "nodes with each machine as a zone. No data is stored yet, so stop the nodes and remove their data "
+        "directories first.";
     return obstacle;
   }
   obstacle = "No cluster is formed, because with these zones " + found->problem + ". Set";
