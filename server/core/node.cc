@@ -304,7 +304,8 @@ void Node::Tick(Now now, Outbox& out) {
   handoff_.SetPaused(replica_.state().awaits_first_heartbeat() ||
                      (replica_.refilling() && !replica_.cuts().known));
   // A time that nobody has checked could put the reach, and with it all ballots, into the future.
-  if (layouts_.view != nullptr && clock_.agreed().checked())
+  // And a raised reach would hide an older copy from a witness that connects only after another restart.
+  if (layouts_.view != nullptr && clock_.agreed().checked() && !witnesses_.may_await(now.steady))
     acceptor_.right().RaiseReachAfterWrites(turn, HeartbeatSender::IntervalIn(layouts_.view->layout));
   for (BackgroundJob* const job : jobs_) {
     job->Tick(turn);
@@ -418,6 +419,9 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
     replica_.state().OnReplicasChanged();
     for (BackgroundJob* const job : jobs_) job->OnReplicasChanged(turn);
   }
+  const VotingRight& right = acceptor_.right();
+  if (first && has_peers && right.HeardOf(config_.self) > right.durable().reach)
+    replica_.state().OnOlderCopy();
   for (BackgroundJob* const job : jobs_) job->OnLayoutsChanged(turn);
   feed_.LayoutsChanged(turn);
   if (others && !first && MayHoldWritesInHints()) replica_.clock().Retire();

@@ -49,6 +49,26 @@ TEST_P(RolledBack, APeerRevealsTheCopyEvenAfterItsOwnRestart) {
   EXPECT_TRUE(Noticed());
 }
 
+TEST_P(RolledBack, ACrashBeforeTheRefillDoesNotEraseTheFinding) {
+  ReplaceAndRollBack();
+  c.Start(kC);
+  c.Run(Seconds(1));
+  ASSERT_TRUE(Noticed());
+  for (const size_t node : {kA, kC}) c.Kill(node);
+  c.Start(kC);
+  c.Run(Millis(10));
+  EXPECT_TRUE(Noticed());
+
+  c.Kill(kC);
+  c.node(kC).FillAnew();
+  for (const size_t node : {kA, kB, kC}) c.Start(node);
+  c.Quiesce();
+  c.Kill(kC);
+  c.Start(kC);
+  c.Run(Seconds(3));
+  EXPECT_FALSE(Noticed());
+}
+
 TEST_P(RolledBack, TheCopyAnswersNoReadWhileItsWitnessMayStillConnect) {
   ReplaceAndRollBack();
   c.Part({kA});

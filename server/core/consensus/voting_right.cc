@@ -69,6 +69,8 @@ bool VotingRight::OnReachHeard(const Turn& turn, NodeId member, const peer::Reac
                      said.of_you < first_raised_to_.value_or(kTimestampInfinite);
   // As if that were saved already, so that the next vote waits until the catch-up is saved.
   if (older) current_.forgot = durable_.forgot = true;
+  // With `forgot`, no report counts again. So this entry tells the next start, if that precedes the refill.
+  if (older) current_.heard[turn.self.value] = std::max(said.of_you, current_.reach.Next());
   if (said.reach > HeardOf(member)) current_.heard[member.value] = said.reach;
   // The reach of a store that was lost must not look like that of a later one at the next start.
   const bool inherits = !older && said.of_you > current_.reach;
@@ -89,7 +91,7 @@ void VotingRight::OnCaughtUp(const Turn& turn, Timestamp promised) {
 }
 
 void VotingRight::OnRefillComplete(const Turn& turn) {
-  if (forgot()) Save(turn);
+  if (current_.heard.erase(turn.self.value) > 0 || forgot()) Save(turn);
 }
 
 void VotingRight::Save(const Turn& turn) {
