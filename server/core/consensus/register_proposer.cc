@@ -25,6 +25,8 @@ ReplicaSet VotersOf(const Layouts& layouts, const std::string& row_key) {
   return voters;
 }
 
+constexpr Duration kLagMax = Seconds(2);  // The most that a stage allows for a link between regions.
+
 bool MayPass(peer::VoteResult refusal) {
   using enum peer::VoteResult;
   return refusal == kOutbid || refusal == kOtherLayout || refusal == kBusy;
@@ -146,7 +148,6 @@ void RegisterProposer::WakeBy(Round& round, Instant when) {
 // link. A first attempt therefore leaves out those that are late. Returns how much longer the stage must wait
 // for the rest.
 Duration RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes) {
-  constexpr Duration kLagMax = Seconds(2);
   round.spared = 0;
   if (!turn.spans_regions()) return {};
   const bool needed =
@@ -163,6 +164,25 @@ Duration RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_
     }
   }
   return lag + lag;
+}
+
+// The queue of a link between regions may have grown since the stage began, and a new round would only join
+// its end. Returns true if the stage has got more time for that.
+bool RegisterProposer::AwaitsGrownLag(const Turn& turn, Round& round) {
+  if (!turn.spans_regions() || round.spared != 0) return false;
+  Duration lag = {};
+  for (int slot = 0; slot < round.replicas.size(); ++slot) {
+    const NodeId node = round.replicas[slot];
+    if (round.tally.quorum.Answered(slot)) {
+      if (MayPass(round.tally.results[static_cast<size_t>(slot)])) return false;
+    } else if (turn.IsFar(node)) {
+      lag = std::clamp(turn.PaceOf(node).Lag(turn.now.steady), lag, kLagMax);
+    }
+  }
+  round.until = round.begun + PatienceOf(round) + lag + lag;
+  if (round.until <= turn.now.steady) return false;
+  WakeBy(round, std::max(round.until, turn.now.steady + Millis(1)));
+  return true;
 }
 
 // A second round would send a large row again, after the first. So the row gets the time of a slow link.
@@ -400,7 +420,7 @@ void RegisterProposer::Tick(const Turn& turn) {
       return AskTheRest(turn, round);
     }
     if (round.stage == Stage::kReading) return Begin(turn, round, /*may_shortcut=*/false);
-    Lost(turn, round);
+    if (round.stage == Stage::kOffering || !AwaitsGrownLag(turn, round)) Lost(turn, round);
   });
 }
 

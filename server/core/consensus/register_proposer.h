@@ -119,6 +119,7 @@ class RegisterProposer {
   void HurryIfRefused(const Turn& turn, Round& round);
   void Send(const Turn& turn, const Round& round, Quorum::Slots slots) const;
   peer::Propose::Request RequestFor(const Round& round, NodeId node) const;
+  bool AwaitsGrownLag(const Turn& turn, Round& round);
   static Duration SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
   static Duration PatienceOf(const Round& round);
   void SendMissedRow(const Turn& turn, NodeId to, const std::string& row_key);
