@@ -5,6 +5,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/register_op.h"
 #include "storage/format/failure_reason.h"
@@ -42,6 +43,11 @@ bool AddStamp(KeyCall& call, const WriteId& id, uint64_t now_ms) {
 bool RefusesStamp(const CallResult& result) {
   return result.refusal && absl::IsUnavailable(result.status) &&
          FailureReasonOf(result.status) != FailureReason::kTooLate;
+}
+
+// The error of a call that has asked its replicas counts their answers.
+bool WasNotStarted(const CallResult& result) {
+  return absl::IsUnavailable(result.status) && !result.refusal && !AcksOf(result.status);
 }
 
 }  // namespace
@@ -82,8 +88,7 @@ void ForwardOp::Send(const Turn& turn, KeyCall&& call, bool may_stamp) {
         key_ = each.key;
         if (is_linearizable_) {
           if (may_stamp) has_own_stamp_ = AddStamp(each, {turn.self.value, id()}, env().proposer.NowMs(turn));
-          // It leaves a silent node only once, or a node with slow links would never await an answer.
-          if (!origin().failed_over || origin().has_yielded) retry_ = RegisterRetryOf(each);
+          retry_ = RegisterRetryOf(each);
         } else {
           client_retries_ms_ = WhenClientRetries(each, keyspace.conflict);
         }
@@ -102,6 +107,12 @@ void ForwardOp::OnForwardReply(const Turn& turn, NodeId from, CallResult&& resul
   const bool malformed = result.status.ok() && is_get() != std::holds_alternative<GetResult>(result.result);
   if (malformed) return FailUnanswered(turn);
   if (has_own_stamp_ && RefusesStamp(result)) return SendWithoutStamp(turn);
+  if (retry_ && !origin().refused_by && WasNotStarted(result) && turn.now.steady < deadline_) {
+    Origin again = origin();
+    again.refused_by = to_;
+    if (const KeyspaceSpec* const keyspace = turn.view()->Keyspace(again.keyspace))
+      return BeginAgain(turn, again, *keyspace);
+  }
   result.forwarded = is_linearizable_;
   Reply(turn, std::move(result));
   End();
@@ -139,6 +150,8 @@ void ForwardOp::OnPeerLost(const Turn& turn, NodeId node) {
 }
 
 bool ForwardOp::TryFailOver(const Turn& turn) {
+  // It leaves a silent node only once, or a node with slow links would never await an answer.
+  if (origin().failed_over && !origin().has_yielded) return false;
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(origin().keyspace);
   if ((!retry_ && turn.time_ms <= client_retries_ms_) || keyspace == nullptr) return false;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), *keyspace, keyspace->partition.TokenOf(key_));
@@ -149,14 +162,17 @@ bool ForwardOp::TryFailOver(const Turn& turn) {
     FailUnanswered(turn);
     return true;
   }
-  EndWithoutReply();
   Origin again = origin();
   again.failed_over = true;
   again.has_yielded = false;
-  std::visit(
-      [&](auto& call) { RegisterOp::Begin(turn, env(), again, *keyspace, std::move(call), deadline_); },
-      *retry_);
+  BeginAgain(turn, again, *keyspace);
   return true;
+}
+
+void ForwardOp::BeginAgain(const Turn& turn, const Origin& again, const KeyspaceSpec& keyspace) {
+  EndWithoutReply();
+  std::visit([&](auto& call) { RegisterOp::Begin(turn, env(), again, keyspace, std::move(call), deadline_); },
+             *retry_);
 }
 
 void ForwardOp::FailUnanswered(const Turn& turn) {

@@ -3,6 +3,9 @@
 // If that node is silent (silent_peers.h) or its link breaks, a linearizable call *fails over*: it begins
 // again as a retry, which the next replica coordinates. That happens once at most. An ordinary write is
 // reported as unanswered as soon as its client may retry it.
+//
+// A node that has just resumed from a pause, or is stopping, refuses calls without starting them. A
+// linearizable call then also begins again, once, with another coordinator.
 #pragma once
 
 #include <optional>
@@ -39,6 +42,7 @@ class ForwardOp final : public CallOp {
   void SendWithoutStamp(const Turn& turn);
   void CheckLater(const Turn& turn);
   bool TryFailOver(const Turn& turn);
+  void BeginAgain(const Turn& turn, const Origin& again, const KeyspaceSpec& keyspace);
   void FailUnanswered(const Turn& turn);
   bool is_get() const { return origin().operation == Operation::kGet; }
 
@@ -51,7 +55,7 @@ class ForwardOp final : public CallOp {
   bool has_own_stamp_ = false;  // The client has sent none.
   Duration patience_ = {};
   Instant check_at_;
-  std::optional<KeyCall> retry_;  // Set if the call may fail over.
+  std::optional<KeyCall> retry_;  // Set if the call may be repeated.
   uint64_t client_retries_ms_ = UINT64_MAX;
 };
 

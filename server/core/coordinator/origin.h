@@ -23,6 +23,7 @@ struct Origin {
   uint32_t place = 0;
   bool failed_over = false;  // It was first forwarded to a node that may still carry it out.
   bool has_yielded = false;  // This node began to coordinate it, and met another proposer (register_op.h).
+  NodeId refused_by = {};    // It was forwarded to this node, which did not start it.
 
   // The region of the node that the client has asked. It decides which replicas count (ring/replication.h).
   // Empty if that node is no member, or the cluster has no regions.

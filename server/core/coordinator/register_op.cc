@@ -158,7 +158,7 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());
-  const NodeId first = env.silent_peers.FirstResponsive(turn, replicas);
+  const NodeId first = env.silent_peers.FirstResponsive(turn, replicas, origin.refused_by);
   if (!first) {
     return env.replies.Fail(
         turn, origin,

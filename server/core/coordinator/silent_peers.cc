@@ -95,11 +95,11 @@ bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
   return true;
 }
 
-NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas) {
+NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas, NodeId avoided) {
   enum Rank : uint8_t { kHealthy, kSlow, kWithoutDisk, kSilent, kDown };
   const auto rank_of = [&](NodeId node) {
     if (!turn.Up(node)) return kDown;
-    if (IsSilent(turn, node)) return kSilent;
+    if (node == avoided || IsSilent(turn, node)) return kSilent;
     if (!turn.conditions.any_impaired()) return kHealthy;
     if (!turn.conditions.CanStore(node, /*is_delete=*/true)) return kWithoutDisk;
     return turn.conditions.IsSlowAmong(turn.layouts, node, replicas.ids()) ? kSlow : kHealthy;

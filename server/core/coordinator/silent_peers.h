@@ -41,7 +41,8 @@ class SilentPeers {
   // The first replica that is up, and neither silent nor impaired (message/conditions.h). If there is none,
   // an impaired one comes before a silent one. Zero if none is up. A round does not need its proposer's disk.
   // But a full or stalled disk cannot store a new layout, and forwarded calls would wait for that.
-  NodeId FirstResponsive(const Turn& turn, const ReplicaSet& replicas);
+  // `avoided` counts as silent.
+  NodeId FirstResponsive(const Turn& turn, const ReplicaSet& replicas, NodeId avoided);
 
  private:
   struct Peer {

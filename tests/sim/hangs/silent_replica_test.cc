@@ -103,6 +103,14 @@ TEST(SilentReplica, AWriteWithoutAnIdFailsOverAndCountsOnce) {
   EXPECT_EQ(scene.Count(), "2");
 }
 
+// A node that drains refuses forwarded writes, as one does that has just resumed from a pause.
+TEST(SilentReplica, AWriteThatTheFirstReplicaDoesNotStartGoesToTheNext) {
+  CounterScene scene(2);
+  scene.cluster.node(scene.first).Push(Drain{});
+  EXPECT_EQ(scene.Within(Millis(100), scene.NewRetry(), scene.AnyOther()), absl::OkStatus());
+  EXPECT_EQ(scene.Count(), "1");
+}
+
 // The forwarding node's stamp is refused, because retries with stamps from the future were forgotten.
 TEST(SilentReplica, AWriteWithoutAStampPassesWhereAStampWouldNot) {
   CounterScene scene(2);
