@@ -79,7 +79,7 @@ class BeforeTheUpgrade(unittest.TestCase):
         for command in (("set", "default"), ("create", "carts", "--n", "1")):
             result = cluster.cli("keyspace", *command, "--sloppy")
             self.assertEqual(result.code, 0, result)
-            self.assertIn(b"Set --sloppy again after that upgrade", result.stderr)
+            self.assertIn("Set --sloppy again after that upgrade", result.stderr)
 
 
 @needs_programs("GYRED_RELEASED")

@@ -103,10 +103,21 @@ TEST(SilentReplica, AWriteWithoutAnIdFailsOverAndCountsOnce) {
   EXPECT_EQ(scene.Count(), "2");
 }
 
-// A node that drains refuses forwarded writes, as one does that has just resumed from a pause.
+// After a pause, a node deducts it from the timeout of each forwarded write (server/entry/entry.h).
 TEST(SilentReplica, AWriteThatTheFirstReplicaDoesNotStartGoesToTheNext) {
   CounterScene scene(2);
-  scene.cluster.node(scene.first).Push(Drain{});
+  scene.cluster.on_frame = [&](size_t from, size_t to, const std::vector<Message>& batch) {
+    for (Message message : batch) {
+      auto* const forward = std::get_if<peer::Forward>(&message.body);
+      if (forward == nullptr || to != scene.first || !std::holds_alternative<PutCall>(forward->call))
+        continue;
+      forward->timeout -= Millis(500);
+      scene.cluster.node(to).Push(
+          FromPeer{scene.cluster.node(from).id(), scene.cluster.core(from).mark(), std::move(message)});
+      return false;
+    }
+    return true;
+  };
   EXPECT_EQ(scene.Within(Millis(100), scene.NewRetry(), scene.AnyOther()), absl::OkStatus());
   EXPECT_EQ(scene.Count(), "1");
 }
