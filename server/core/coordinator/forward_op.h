@@ -4,8 +4,8 @@
 // again as a retry, which the next replica coordinates. That happens once at most. An ordinary write is
 // reported as unanswered as soon as its client may retry it.
 //
-// A node that has just resumed from a pause, or is stopping, refuses calls without starting them. A
-// linearizable call then also begins again, once, with another coordinator.
+// A node that has just resumed from a pause refuses writes without starting them. A linearizable write then
+// also begins again, once, with another coordinator.
 #pragma once
 
 #include <optional>
