@@ -70,11 +70,14 @@ class LostPeers(unittest.TestCase):
         wipe_store(wiped)
         wiped.start()
         self.assertNotIn("did not shut down cleanly", wiped.wait_logged("the refill is complete"))
+        for node in cluster.nodes:  # A plan that precedes this layout would be refused.
+            node.wait_logged("It only renews the list of voters")
 
         plan = os.path.join(cluster.directory, "plan")
         leaver = id_of(removed)
         self.assertEqual(cluster.cli("cluster", "plan", "--remove", "node-4", "--out", plan).code, 0)
-        self.assertEqual(cluster.cli("cluster", "apply", plan, "--wait", seconds=120).code, 0)
+        applied = cluster.cli("cluster", "apply", plan, "--wait", seconds=120)
+        self.assertEqual(applied.code, 0, applied)
         witness.wait_logged(f"3 members, 1 keyspace. Removed: node {leaver} (node-4). Rebalancing from epoch")
         witness.wait_logged("is complete: all data has moved.")
 
