@@ -25,6 +25,29 @@ TEST_F(RegisterTraces, ACopyBelowAPromiseIsNoAccept) {
   EXPECT_FALSE(Accepts(b, high, "made without it"));
 }
 
+// Behind a long queue, the retry would arrive after the register has forgotten its first attempt.
+TEST_F(RegisterTraces, ARetryOvertakesTheWritesThatWaitForMemory) {
+  constexpr uint64_t kAtOnce = ReplaceGate::kBytesMax / ReplaceGate::kUnreadRowBytes;
+  constexpr uint64_t kWrites = 20 * kAtOnce;
+  Put(a, "x");
+  uint64_t ended = 0;
+  uint64_t ended_before_retry = kWrites;
+  for (uint64_t i = 0, asked = 0; asked <= kWrites; ++i) {
+    const std::string key = std::to_string(i);
+    if (cluster.ReplicasOf(key, "r").front() != a) continue;
+    const bool retry = asked++ == kWrites;
+    const DeleteCall call = {
+        .keyspace = "r", .key = key, .write_id = {1, i}, .retry = retry, .stamp_ms = NowMs()};
+    cluster.AskLater(a, call, [&, retry](const CallResult& result) {
+      EXPECT_EQ(result.status, absl::OkStatus());
+      if (retry) ended_before_retry = ended;
+      ++ended;
+    });
+  }
+  ASSERT_TRUE(cluster.RunUntil([&] { return ended > kWrites; }));
+  EXPECT_LT(ended_before_retry, kWrites / 2);
+}
+
 TEST_F(RegisterTraces, AReadShowsOnlyWhatIsDecided) {
   Put(a, "old");
   ASSERT_TRUE(Accepts(b, BallotIn(1), "new"));

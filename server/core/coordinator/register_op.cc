@@ -191,9 +191,9 @@ template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const Keyspa
 void RegisterOp::Start(const Turn& turn, RegisterCommand command) {
   if (command.kind != RegisterCommand::Kind::kGet &&
       RowBytes().value_or(SIZE_MAX) > command.value.size() + ReplaceGate::kFreeBytes) {
-    if (!env().register_gate.is_open()) {
+    if (ReplaceGate& gate = env().register_gate; !gate.is_open()) {
       at_gate_ = std::make_unique<RegisterCommand>(std::move(command));
-      return env().register_gate.Enqueue(id());
+      return request_.is_retry ? gate.EnqueueRetry(id()) : gate.Enqueue(id());
     }
     Reserve(turn);
   }

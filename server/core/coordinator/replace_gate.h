@@ -20,8 +20,8 @@
 
 namespace gyre {
 
-// Invariants: writes pass in the order in which they came. While nothing is reserved, a
-// record of any size passes. Not thread-safe.
+// Invariants: retries pass in the order in which they came, and so do the other writes. While nothing is
+// reserved, a record of any size passes. Not thread-safe.
 class ReplaceGate {
  public:
   // A write that shrinks its record by less needs no reservation: limits.calls_in_flight bounds those.
@@ -46,18 +46,18 @@ class ReplaceGate {
   // Whether a write that has just come may reserve its bytes at once. If not, it must call Enqueue.
   bool is_open() const { return waiting_.empty() && has_room(); }
   void Enqueue(OpId op) { waiting_.push_back(op); }
+  // A linearizable retry overtakes first attempts, because the register soon forgets its own first attempt.
+  void EnqueueRetry(OpId op) { waiting_.insert(waiting_.begin() + waiting_retries_++, op); }
   // Whether TakeNext would return a write.
   bool has_next() const { return !waiting_.empty() && has_room(); }
   // The write that may reserve its bytes now. It may have ended meanwhile.
   std::optional<OpId> TakeNext() {
     if (!has_next()) return std::nullopt;
-    const OpId op = waiting_.front();
-    waiting_.pop_front();
-    return op;
+    return PopFront();
   }
   // Removes writes from the front while `has_ended` is true, so that a hung disk cannot make the queue grow.
   void DropEnded(const auto& has_ended) {
-    while (!waiting_.empty() && has_ended(waiting_.front())) waiting_.pop_front();
+    while (!waiting_.empty() && has_ended(waiting_.front())) PopFront();
   }
 
  private:
@@ -66,6 +66,12 @@ class ReplaceGate {
     uint64_t bytes_before = 0;  // The value of stored_bytes_ without it.
   };
 
+  OpId PopFront() {
+    const OpId op = waiting_.front();
+    waiting_.pop_front();
+    if (waiting_retries_ > 0) --waiting_retries_;
+    return op;
+  }
   bool has_room() const {
     const auto unsynced = std::ranges::upper_bound(stored_, replica_.commits_ended(), {}, &Stored::commit);
     return reserved_ + (unsynced == stored_.end() ? 0 : stored_bytes_ - unsynced->bytes_before) < kBytesMax;
@@ -76,6 +82,7 @@ class ReplaceGate {
   std::deque<Stored> stored_;
   uint64_t stored_bytes_ = 0;  // ever
   std::deque<OpId> waiting_;
+  ptrdiff_t waiting_retries_ = 0;  // They are at the front of waiting_.
 };
 
 }  // namespace gyre
