@@ -279,11 +279,7 @@ void Node::Expect(std::span<const Input> inputs) {
 }
 
 void Node::Tick(Now now, Outbox& out) {
-  if (witnesses_.has_deferred()) {
-    for (FromPeer& request : witnesses_.TakeDeferred(now.steady)) {
-      if (!rolled_back()) Step(now, std::move(request), out);
-    }
-  }
+  if (witnesses_.has_deferred() || witnesses_.has_early_reaches()) TickWitnesses(now, out);
   const Turn turn = TurnAt(now, out);
   replica_.rows().Evict();
   replica_.expected_hints().OnTick(now.steady);

@@ -124,6 +124,8 @@ class Node {
   void NoticeCleanup(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);
   void GivePages(const Turn& turn);
+  void HearWitness(const Turn& turn, NodeId from, const peer::Reach& said);
+  void TickWitnesses(Now now, Outbox& out);
   bool AwaitsWitness(const Turn& turn, const FromPeer& input) const;
   bool WorksByOther(const Turn& turn, FromPeer& input);
   void Adopt(Now now, Outbox& out, Layouts layouts);

@@ -11,7 +11,7 @@
 
 namespace gyre {
 
-// A peer's first message on a link is a heartbeat, so a node that starts loses nothing by waiting for one.
+// A peer sends a heartbeat before its requests, so a node that starts loses nothing by waiting for one.
 bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (input.from == config_.self) return true;
   if (rolled_back() || layouts_.GaveUp(input.from)) return false;
@@ -38,7 +38,26 @@ bool Node::AwaitsWitness(const Turn& turn, const FromPeer& input) const {
   return page != nullptr && witnesses_.AwaitsReplicaOf(turn, page->after);
 }
 
+void Node::HearWitness(const Turn& turn, NodeId from, const peer::Reach& said) {
+  if (voter_recovery_.ShowsOlderCopy(turn, from, said)) replica_.state().OnOlderCopy();
+  witnesses_.OnReach(turn.now.steady, from);
+}
+
+// The rest of an early message is ignored, because its link may have broken since.
+void Node::TickWitnesses(Now now, Outbox& out) {
+  if (replica_.state().awaits_first_heartbeat()) return;
+  for (const auto& [from, early] : witnesses_.TakeEarlyReaches()) {
+    const Turn turn = TurnAt(now, out);
+    if (Hears(turn, early)) HearWitness(turn, from, std::get<peer::Reach>(early.message.body));
+  }
+  for (FromPeer& request : witnesses_.TakeDeferred(now.steady)) {
+    if (!rolled_back()) Step(now, std::move(request), out);
+  }
+}
+
 void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
+  if (replica_.state().awaits_first_heartbeat() && std::holds_alternative<peer::Reach>(input.message.body))
+    return witnesses_.KeepEarlyReach(std::move(input));
   if (layouts_.view == nullptr) {
     turn.out.layout_wanted_from = input.from;
     return;
@@ -152,8 +171,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
           },
           [&](peer::Reach& said) {
-            if (voter_recovery_.OnReach(turn, from, input.layout.epoch, said)) replica_.state().OnOlderCopy();
-            witnesses_.OnReach(turn.now.steady, from);
+            HearWitness(turn, from, said);
+            voter_recovery_.OnReach(turn, from, input.layout.epoch, said);
           },
       },
       input.message.body);

@@ -49,6 +49,22 @@ TEST_P(RolledBack, APeerRevealsTheCopyEvenAfterItsOwnRestart) {
   EXPECT_TRUE(Noticed());
 }
 
+// A node that has just started may connect before its first round of heartbeats.
+TEST_P(RolledBack, AReachThatPrecedesTheFirstHeartbeatRevealsTheCopy) {
+  ReplaceAndRollBack();
+  c.SetFilter([](size_t, size_t, const Message& message) {
+    return !std::holds_alternative<peer::Heartbeat>(message.body);
+  });
+  c.Start(kC);
+  c.Run(Seconds(1));
+  ASSERT_FALSE(Noticed());
+  c.SetFilter([](size_t, size_t, const Message& message) {
+    return !std::holds_alternative<peer::Reach>(message.body);
+  });
+  c.Run(Seconds(1));
+  EXPECT_TRUE(Noticed());
+}
+
 TEST_P(RolledBack, ACrashBeforeTheRefillDoesNotEraseTheFinding) {
   ReplaceAndRollBack();
   c.Start(kC);

@@ -238,18 +238,15 @@ void VoterRecovery::OnRepairEnded(const Turn& turn, const RepairOutcome& outcome
   if (!CompareNext(turn)) advance_at_ = {};
 }
 
-bool VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
-  if (!turn.layouts.HasMember(from)) return false;
-  const bool is_older = parts_.acceptor.right().OnReachHeard(turn, from, reach);
-  if (is_older) {
-    parts_.proposer.StartOver(turn);
-    Plan(turn);
-  }
-  if (has_registers_) OnVoterMessage(turn, from, epoch, reach);
-  return is_older;
+bool VoterRecovery::ShowsOlderCopy(const Turn& turn, NodeId from, const peer::Reach& reach) {
+  if (!turn.layouts.HasMember(from) || !parts_.acceptor.right().OnReachHeard(turn, from, reach)) return false;
+  parts_.proposer.StartOver(turn);
+  Plan(turn);
+  return true;
 }
 
-void VoterRecovery::OnVoterMessage(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
+void VoterRecovery::OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach) {
+  if (!has_registers_ || !turn.layouts.HasMember(from)) return;
   parts_.acceptor.right().SaveChanges(turn);
   parts_.acceptor.tokens().OnReceived(from, reach.token);
   const bool knows_layout = epoch >= answers_since_ && epoch <= epoch_;

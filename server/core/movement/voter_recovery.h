@@ -65,8 +65,10 @@ class VoterRecovery final : public BackgroundJob {
   void OnPeerUp(const Turn& turn, NodeId node) override;
   void OnPeerLost(const Turn& turn, NodeId node) override;
   void OnRepairEnded(const Turn& turn, const RepairOutcome& outcome) override;
-  // `epoch` is that of the sender's newest layout. Returns true if this store is an older copy.
-  bool OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach);
+  // Records a member's reach. Returns true if this store is an older copy, which then stops voting.
+  bool ShowsOlderCopy(const Turn& turn, NodeId from, const peer::Reach& reach);
+  // Handles the rest of that message. `epoch` is that of the sender's newest layout.
+  void OnReach(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach);
   void OnHeartbeat(NodeId from, uint64_t epoch) { peer_epochs_[from] = epoch; }
   // If the node is closed, it goes on with what the remaining replicas have.
   void OnLossAccepted(const Turn& turn);
@@ -95,7 +97,6 @@ class VoterRecovery final : public BackgroundJob {
   void RaiseBlanketPromise();
   void FinishIfNothingWasLost(const Turn& turn);
 
-  void OnVoterMessage(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& reach);
   bool GoesByRange(const Turn& turn) const;
   void AdvanceByRange(const Turn& turn);
   bool CanGoAhead(const Turn& turn, const RangeDuty& duty) const;

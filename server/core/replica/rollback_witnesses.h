@@ -8,6 +8,7 @@
 
 #include <absl/container/flat_hash_set.h>
 #include <algorithm>
+#include <map>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -23,6 +24,12 @@ class RollbackWitnesses {
  public:
   // The links to all running members come up within this time after the first one.
   static constexpr Duration kWaitMax = Seconds(2);
+
+  // A node acts on no message before its first heartbeat. But a peer may tell its reach earlier, and only
+  // once.
+  void KeepEarlyReach(FromPeer&& said) { early_reaches_.insert_or_assign(said.from, std::move(said)); }
+  bool has_early_reaches() const { return !early_reaches_.empty(); }
+  std::map<NodeId, FromPeer> TakeEarlyReaches() { return std::exchange(early_reaches_, {}); }
 
   void OnFirstHeartbeat(Instant now) { until_ = now + kWaitMax; }
   // A peer has told the reach that it knows of this node. Each does so when its link comes up.
@@ -61,6 +68,7 @@ class RollbackWitnesses {
  private:
   static constexpr size_t kDeferredMax = 1024;
 
+  std::map<NodeId, FromPeer> early_reaches_;
   std::vector<FromPeer> deferred_;
   bool has_news_ = false;
   Instant until_;
