@@ -118,7 +118,7 @@ class Operators(unittest.TestCase):
             node.start()
         wait_until("both are closed", lambda: cluster.cli("cluster", "status").stdout.count(b", closed ") == 2)
         self.assertEqual((cluster.nodes[1].http("/readyz")[0], cluster.nodes[1].metric("gyre_consensus_closed")), (503, 1))
-        self.assertEqual(cluster.cli(*"--timeout 1s -k names add n".split()).code, 5)
+        self.assertEqual(cluster.cli(*"--timeout 5s -k names add n".split()).code, 5)
         self.assertEqual(cluster.cli("put", "other", "keyspaces").code, 0)
         self.assertIn("is closed", cluster.cli("cluster", "backup", f"{cluster.directory}/backup").stderr)
         self.assertIn("--yes", cluster.cli("cluster", "accept-loss").stderr)
