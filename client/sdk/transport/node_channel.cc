@@ -28,6 +28,7 @@ constexpr int kTimeoutsPerConnect = 4;
 // and a window update for nearly every message.
 constexpr int kLookaheadBytes = 1 << 20;
 constexpr milliseconds kResolveIntervalMin{1000};
+constexpr milliseconds kDropInterval{1000};
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseconds connect_timeout,
                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
@@ -72,6 +73,7 @@ template <typename WireReply, typename WireRequest, typename Start>
 void NodeChannel::Ask(WireRequest request, milliseconds timeout, const std::stop_token& stop, Start start,
                       std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done) {
   struct Unary {
+    std::shared_ptr<v1::Kv::Stub> stub;
     grpc::ClientContext context;
     WireRequest request;
     WireReply reply;
@@ -84,15 +86,15 @@ void NodeChannel::Ask(WireRequest request, milliseconds timeout, const std::stop
     if (const std::shared_ptr<Unary> alive = weak.lock()) alive->context.TryCancel();
   });
   environment_.running->Enter();
-  v1::Kv::Stub* stub = nullptr;
   {
     const absl::MutexLock lock(&mutex_);
-    stub = &Stub();
+    Stub();
+    ask->stub = stub_;
     if (asks_.size() == asks_.capacity()) std::erase_if(asks_, [](const auto& old) { return old.expired(); });
     asks_.push_back(std::shared_ptr<grpc::ClientContext>(ask, &ask->context));
     if (closed_) ask->context.TryCancel();
   }
-  start(*stub, &ask->context, &ask->request, &ask->reply,
+  start(*ask->stub, &ask->context, &ask->request, &ask->reply,
         [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
           if (status.ok()) {
             const absl::MutexLock lock(&self->mutex_);
@@ -170,9 +172,7 @@ absl::Status NodeChannel::WhyNotReached(const grpc::Status& status) {
   return NotReached(address_, credentials_, status);
 }
 
-// Without a session the next connection may have another certificate; those that are open stay. gRPC must not
-// destroy a channel on its own threads, nor while a call on it ends: so one that was replaced waits for the
-// next to be, and dies on the timer's thread.
+// Without a session the next connection may have another certificate; those that are open stay.
 void NodeChannel::RenewChannel() {
   ResolveAgain();
   Credentials known;
@@ -183,16 +183,15 @@ void NodeChannel::RenewChannel() {
   }
   absl::StatusOr<Credentials> now = MakeCredentials(known.tls);
   if (!now.ok() || now->certificate == known.certificate) return;
-  std::shared_ptr<v1::Kv::Stub> gone;
   {
     const absl::MutexLock lock(&mutex_);
     if (closed_ || credentials_.certificate != known.certificate) return;
     now->accepted = credentials_.accepted;
     credentials_ = *std::move(now);
     // ResolveAgain may have replaced it only just now.
-    if (stub_ != nullptr) gone = std::exchange(replaced_stub_, std::move(stub_));
+    if (stub_ != nullptr) replaced_stubs_.push_back(std::move(stub_));
   }
-  if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
+  DropReplacedLater();
 }
 
 // A pod comes back under its name, at another IP address. But a channel keeps an address for 30 seconds, and
@@ -208,11 +207,30 @@ void NodeChannel::ResolveAgain() {
   if (state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_CONNECTING) return;
   absl::ReleasableMutexLock again(&mutex_);
   if (closed_ || stub_ == nullptr || has_stream_ || channel_made_at_ != made_at) return;
-  // A long poll could outlast two replacements, and would then destroy its channel on gRPC's thread.
-  if (!std::ranges::all_of(asks_, [](const auto& ask) { return ask.expired(); })) return;
-  std::shared_ptr<v1::Kv::Stub> gone = std::exchange(replaced_stub_, std::move(stub_));
+  replaced_stubs_.push_back(std::move(stub_));
   again.Release();
-  if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
+  DropReplacedLater();
+}
+
+void NodeChannel::DropReplacedLater() {
+  environment_.timer->RunAt(Clock::now() + kDropInterval, [weak = weak_from_this()](Wake wake) {
+    if (wake == Wake::kStopped) return;
+    if (const std::shared_ptr<NodeChannel> self = weak.lock()) self->DropReplaced();
+  });
+}
+
+// A channel tries to connect for as long as it exists, and logs each failed handshake. But gRPC must not
+// destroy one on its own threads, nor while a call on it ends. So the timer does that, and later.
+void NodeChannel::DropReplaced() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const auto unused =
+      std::ranges::partition(replaced_stubs_, [](const auto& stub) { return stub.use_count() > 1; });
+  std::vector<std::shared_ptr<v1::Kv::Stub>> gone(unused.begin(), unused.end());
+  replaced_stubs_.erase(unused.begin(), unused.end());
+  const bool some_are_in_use = !replaced_stubs_.empty();
+  lock.Release();
+  environment_.timer->RunAt(Clock::now() + kDropInterval, [gone = std::move(gone)](Wake) {});
+  if (some_are_in_use) DropReplacedLater();
 }
 
 void NodeChannel::Close() {

@@ -53,6 +53,8 @@ class NodeChannel : public std::enable_shared_from_this<NodeChannel> {
   absl::Status FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context);
   void RenewChannel();
   void ResolveAgain();
+  void DropReplacedLater();
+  void DropReplaced();
   v1::Kv::Stub& Stub() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::string address_;
@@ -62,10 +64,11 @@ class NodeChannel : public std::enable_shared_from_this<NodeChannel> {
   absl::Mutex mutex_;
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   bool has_stream_ ABSL_GUARDED_BY(mutex_) = false;
-  Credentials credentials_ ABSL_GUARDED_BY(mutex_);                      // of stub_
-  std::unique_ptr<v1::Kv::Stub> stub_ ABSL_GUARDED_BY(mutex_);           // made when first needed
-  std::shared_ptr<v1::Kv::Stub> replaced_stub_ ABSL_GUARDED_BY(mutex_);  // the one before
-  std::weak_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mutex_);         // of stub_
+  Credentials credentials_ ABSL_GUARDED_BY(mutex_);               // of stub_
+  std::shared_ptr<v1::Kv::Stub> stub_ ABSL_GUARDED_BY(mutex_);    // made when first needed
+  std::weak_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mutex_);  // of stub_
+  std::vector<std::shared_ptr<v1::Kv::Stub>> replaced_stubs_
+      ABSL_GUARDED_BY(mutex_);  // Unary calls share them.
   TimePoint channel_made_at_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<grpc::ClientContext>> asks_ ABSL_GUARDED_BY(mutex_);
 };
