@@ -37,7 +37,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} still uses its earlier access keys or certificate"
+          summary: "{{ $labels.instance }} has a faulty file of access keys, or a faulty certificate"
           action: "Its log says what is wrong with the file. Fix it before the next restart."
       - alert: GyreFrontCertificateExpires
         expr: (gyre_dynamodb_certificate_expiry_seconds > 0) - time() < 14 * 86400

@@ -49,7 +49,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre-dynamodb, instance: a, severity: warning}
             exp_annotations:
-              summary: "a still uses its earlier access keys or certificate"
+              summary: "a has a faulty file of access keys, or a faulty certificate"
               action: "Its log says what is wrong with the file. Fix it before the next restart."
       - {eval_time: 10m, alertname: GyreFrontCertificateExpires, exp_alerts: []}
       - eval_time: 40m

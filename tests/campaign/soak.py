@@ -82,7 +82,7 @@ class Soak:
         self.tls = self.cluster.authority.flags(self.cluster.authority.user("client", "soak"))
         self.cluster.create_keyspace("linearizable", n=3, conflict="linearizable")
         self.gateway = stack.enter_context(Gateway(self.cluster, *self.tls))
-        self.front = stack.enter_context(Front(self.cluster, *self.tls))
+        self.front = stack.enter_context(Front(self.cluster, *self.tls, "--allow-insecure"))
         self.pids = {"HTTP": self.gateway.process.pid, "DynamoDB": self.front.process.pid}
         self.tasks: list[concurrent.futures.Future[None]] = []
         Unsigned(self.front.port).must(

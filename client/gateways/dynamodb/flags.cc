@@ -22,13 +22,15 @@ void Describe(gateway::FlagTable& table, Flags& flags) {
   table.AddClusterFlags();
   table.AddText("--listen", "IP:PORT", "The address that applications connect to. Default: 127.0.0.1:8000.",
                 [&flags](const std::string& given) { return flags.SetListen(given); });
-  table.AddFile("--access-keys", flags.access_keys,
-                "Lines of ACCESS_KEY SECRET TABLES VERBS. Without it, all requests are allowed.");
+  table.AddFile(
+      "--access-keys", flags.access_keys,
+      "Lines of ACCESS_KEY SECRET TABLES VERBS. Required with --cert. Without it, all requests are allowed.");
   table.AddFile("--https-cert", flags.https_certificate,
                 "Serve HTTPS with this certificate and its intermediates.");
   table.AddFile("--https-key", flags.https_key, "The private key for --https-cert.");
   table.AddSwitch("--allow-insecure", flags.allow_insecure,
-                  "Allow a non-loopback address even if access keys or HTTPS are missing.");
+                  "Serve without access keys in spite of --cert, and at a non-loopback address even if "
+                  "access keys or HTTPS are missing.");
   table.AddNumber(
       "--replicas", flags.replicas, 1, 8,
       "Replication factor of new tables, 1 to 8. Default: 3. With regions, tables are replicated like the "
@@ -64,8 +66,13 @@ absl::Status CheckTogether(const Flags& flags) {
     return absl::InvalidArgumentError("--https-cert and --https-key must be given together");
   if (flags.new_streams && !flags.mend_indexes)
     return absl::InvalidArgumentError("--new-streams needs --mend-indexes");
-  if (flags.listens_on_loopback() || flags.allow_insecure ||
-      (!flags.access_keys.empty() && !flags.https_key.empty()))
+  if (flags.allow_insecure) return absl::OkStatus();
+  if (!flags.cluster_tls.certificate.empty() && flags.access_keys.empty() && !flags.mend_indexes) {
+    return absl::InvalidArgumentError(
+        "every user of this machine would get the permissions of --cert, so the gateway needs --access-keys. "
+        "If you trust them all, say so with --allow-insecure");
+  }
+  if (flags.listens_on_loopback() || (!flags.access_keys.empty() && !flags.https_key.empty()))
     return absl::OkStatus();
   return absl::InvalidArgumentError(
       Join("other machines can reach ", flags.host,

@@ -127,21 +127,20 @@ absl::Status Front::ReadFiles() {
   return status;
 }
 
+// An editor empties or removes the file for a moment, so a change counts only when it is read twice.
 absl::Status Front::ReadAccessKeys() {
-  absl::StatusOr<std::string> text = ReadFile(flags_.access_keys);
-  if (!text.ok() || (*text == keys_text_ && !text->empty())) return text.status();
-  absl::StatusOr<AccessKeys> keys = ParseAccessKeys(*text);
-  // An editor empties the file for a moment. To shut everybody out, leave a comment in it.
-  if (text->empty())
-    keys = absl::InvalidArgumentError(
-        "it is empty; write lines of ACCESS_KEY SECRET TABLES VERBS, or only a line # to revoke all keys");
-  if (!keys.ok())
-    return absl::InvalidArgumentError(flags_.access_keys + ": " + std::string(keys.status().message()));
-  keys_text_ = *std::move(text);
-  spdlog::info("{} has {} access key(s)", flags_.access_keys, keys->size());
+  const absl::StatusOr<std::string> text = ReadFile(flags_.access_keys);
+  const bool is_steady = std::exchange(keys_last_read_, text).value_or(text) == text;
+  if (!is_steady || keys_text_ == text) return keys_fault_;
+  keys_text_ = text;
+  AccessKeyFile file = text.ok() ? ParseAccessKeys(*text) : AccessKeyFile();
+  keys_fault_ = text.status();
+  if (!file.fault.empty())
+    keys_fault_ = absl::InvalidArgumentError(Join(flags_.access_keys, ": ", file.fault));
+  spdlog::info("{} has {} access key(s)", flags_.access_keys, file.keys.size());
   const std::lock_guard lock(mutex_);
-  keys_ = std::make_shared<const AccessKeys>(*std::move(keys));
-  return absl::OkStatus();
+  keys_ = std::make_shared<const AccessKeys>(std::move(file.keys));
+  return keys_fault_;
 }
 
 absl::Status Front::ReadCertificate() {
@@ -193,7 +192,8 @@ void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respon
       send(std::move(response));
     };
     if (request.method == "OPTIONS") return respond(PlainText(200, ""));
-  } else if (request.method == "OPTIONS" && !request.Header("origin").empty()) {
+  } else if (!request.Header("origin").empty()) {
+    // A page whose name resolves to this address needs no preflight, but its POST still has an origin.
     return respond(
         PlainText(403, "pages of this origin may not call the gateway; list it in --cors-origins\n"));
   }
@@ -259,7 +259,7 @@ std::string Front::Metrics() const {
   metrics.Add("healthy", "1 while the gateway can read its catalog of tables from the cluster.",
               catalog_is_open_ ? 1 : 0);
   metrics.Add("files_refused",
-              "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
+              "1 while the file of access keys or the HTTPS certificate is missing or faulty.",
               files_refused_ ? 1 : 0);
   metrics.Add("certificate_expiry_seconds",
               "When the HTTPS certificate in use expires, in seconds since 1970; 0 without HTTPS.",

@@ -6,6 +6,7 @@
 #include <boost/asio/thread_pool.hpp>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "client/gateways/base/server.h"
@@ -31,8 +32,8 @@ class Front {
 
   // Reads its files, and begins to serve. The cluster need not be up.
   absl::Status Start();
-  // Takes the access keys and the certificate anew if their files have changed. If the new ones are faulty,
-  // the old ones stay.
+  // Takes the access keys and the certificate anew if their files have changed. A faulty certificate leaves
+  // the old one in use. The access keys are those of the valid lines, and an unreadable file has none.
   absl::Status ReadFiles();
   // To be called each second. Does not block.
   void Tick() { api_.Tick(); }
@@ -58,8 +59,10 @@ class Front {
   Api api_;
   std::unique_ptr<HttpServer> server_;
 
-  std::string keys_text_;  // what the files had when they were last taken
+  std::optional<absl::StatusOr<std::string>> keys_last_read_;
+  std::optional<absl::StatusOr<std::string>> keys_text_;  // what the files had when they were last taken
   std::string certificate_text_;
+  absl::Status keys_fault_;  // of keys_text_
   std::atomic<bool> files_refused_ = false;
   std::atomic<bool> catalog_is_open_ = false;
   std::vector<std::string> problems_;  // that were logged last

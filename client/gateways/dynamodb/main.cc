@@ -102,7 +102,8 @@ Cluster ClusterWithTimers(const Flags& flags) {
   gateway::AwaitStop([&] {
     front.Tick();
     if (const absl::Status before = std::exchange(files, front.ReadFiles()); !files.ok() && files != before)
-      spdlog::warn("{}; what was read before stays in use", std::string(files.message()));
+      spdlog::warn("{}; only valid access keys work, and the last valid HTTPS certificate stays in use",
+                   std::string(files.message()));
   });
   front.Stop();
   Exit(0);

@@ -14,10 +14,15 @@ constexpr char kDescription[] =
     "each "
     "application. Every local process that can connect gets the gateway's permissions.";
 
+constexpr uint16_t kDefaultPort = 7480;
+// The packaged unit opens this directory only to the group gyre-http.
+constexpr char kDefaultSocket[] = "/run/gyre-http/socket";
+
 void Describe(gateway::FlagTable& table, Flags& flags) {
   table.AddClusterFlags();
   table.AddText("--listen", "IP:PORT|unix:PATH",
-                "A loopback address, or a Unix socket. Default: 127.0.0.1:7480.",
+                "A loopback address, which every local user can reach, or a Unix socket. Default: "
+                "unix:/run/gyre-http/socket with --cert, and otherwise 127.0.0.1:7480.",
                 [&flags](const std::string& given) {
                   const bool is_path = given.starts_with("unix:");
                   flags.unix_socket = is_path ? given.substr(5) : "";
@@ -44,6 +49,10 @@ absl::StatusOr<Flags> ParseFlags(std::span<const std::string> arguments) {
   gateway::FlagTable table("gyre-http", kDescription, flags);
   Describe(table, flags);
   if (absl::Status status = table.Parse(arguments); !status.ok()) return status;
+  if (flags.port == 0 && flags.unix_socket.empty()) {
+    flags.port = kDefaultPort;
+    if (!flags.cluster_tls.certificate.empty()) flags.unix_socket = kDefaultSocket;
+  }
   if (flags.help || !flags.unix_socket.empty() || flags.listens_on_loopback()) return flags;
   return absl::InvalidArgumentError(
       gateway::Join("other machines can reach ", flags.host,

@@ -11,8 +11,6 @@
 namespace gyre::http {
 
 struct Flags : gateway::CommonFlags {
-  Flags() { port = 7480; }
-
   std::string unix_socket;  // If set, `host` and `port` are unused.
   std::chrono::milliseconds timeout{5000};
   gateway::ListenAddress metrics_address;  // With port 0, there is no such listener.

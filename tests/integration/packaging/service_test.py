@@ -124,7 +124,7 @@ class Service(unittest.TestCase):
         front = self.enterContext(Front(self.enterContext(Cluster(1)), "--replicas", "1", "--https-cert", good, "--https-key", key))
         served = ssl.get_server_certificate(("127.0.0.1", front.port))
         shutil.move(expired, good)
-        wait_until("the front refuses it", lambda: "the certificate has expired; what was read before stays" in front.log_path.read_text())
+        wait_until("the front refuses it", lambda: "the certificate has expired; " in front.log_path.read_text())
         self.assertEqual(ssl.get_server_certificate(("127.0.0.1", front.port)), served)
 
 

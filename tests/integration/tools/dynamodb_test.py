@@ -178,11 +178,16 @@ class OneCluster(unittest.TestCase):
         self.assertEqual(get("reader", "secret"), ("OK", "AccessDeniedException"))
         self.assertEqual(get("reader", "wrong")[0], "InvalidSignatureException")
         self.assertIn("MissingAuthenticationToken", Unsigned(self.front.port).ask("ListTables")[1]["__type"])
-        self.front.keys_path.write_text("half a line")
-        wait_until("it has seen the faulty file", lambda: "line 1: write four words" in self.front.log_path.read_text())
-        self.assertEqual(get("reader", "secret")[0], "OK")
-        self.front.keys_path.write_text(EVERYTHING)
-        wait_until("the key is revoked", lambda: get("reader", "secret")[0] == "UnrecognizedClientException")
+        path = self.front.keys_path
+        granted = path.read_text()
+        for revoke in (path.unlink, lambda: path.write_text(""), lambda: path.write_text("half a line\n" + EVERYTHING)):
+            path.write_text(granted)
+            wait_until("the key is granted", lambda: get("reader", "secret")[0] == "OK")
+            revoke()
+            wait_until("the key is revoked", lambda: get("reader", "secret")[0] == "UnrecognizedClientException")
+        wait_until("it names the faulty line", lambda: "line 1: write four words" in self.front.log_path.read_text())
+        self.assertEqual(code_of(self.client.list_tables), "OK")
+        path.write_text(EVERYTHING)
 
     def test_http_as_other_clients_speak_it(self):
         connection = self.connect()
@@ -202,7 +207,8 @@ class OneCluster(unittest.TestCase):
         self.assertRegex(ask("OPTIONS", "https://shop.example"), r"(?s)200 OK.*Origin: https://shop.example\r.*Allow-Headers: x-a\r")
         self.assertIn("Access-Control-Allow-Origin: https://shop.example\r", ask("POST", "https://shop.example"))
         self.assertRegex(ask("OPTIONS", "https://shop.example.org"), r"(?s)403.*--cors-origins")
-        self.assertNotIn("Access-Control", ask("POST", "https://shop.example.org"))
+        for origin in ("https://shop.example.org", "null"):
+            self.assertRegex(ask("POST", origin), r"(?s)^HTTP/1.1 403 (?!.*Access-Control).*--cors-origins")
         self.assertEqual(run([PROGRAM, "--cors-origins", "https://shop.example/"]).code, 2)
 
     def test_settings_without_effect_need_their_flag_only_to_be_switched_on(self):

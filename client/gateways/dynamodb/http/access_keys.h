@@ -5,7 +5,6 @@
 // The lines of one access key add up. Empty lines and those that begin with # are skipped.
 #pragma once
 
-#include <absl/status/statusor.h>
 #include <map>
 #include <memory>
 #include <string>
@@ -21,7 +20,11 @@ struct AccessKey {
 };
 using AccessKeys = std::map<std::string, AccessKey, std::less<>>;
 
-// INVALID_ARGUMENT names the line. It never quotes one, because any word of it may be a secret.
-absl::StatusOr<AccessKeys> ParseAccessKeys(std::string_view text);
+struct AccessKeyFile {
+  AccessKeys keys;  // of the valid lines
+  // Names the first faulty line, if any. It never quotes one, because any word of it may be a secret.
+  std::string fault;
+};
+AccessKeyFile ParseAccessKeys(std::string_view text);
 
 }  // namespace gyre::dynamodb

@@ -15,7 +15,7 @@ struct DynamoDbSignatures : ::testing::Test {
     return RefusalOf([&] { Authenticate(request, keys, now_s); });
   }
 
-  AccessKeys keys = *ParseAccessKeys("shop secret * read");
+  AccessKeys keys = ParseAccessKeys("shop secret * read").keys;
   HttpRequest request = {"POST",
                          "/",
                          {{"host", "front:8000"},
@@ -52,7 +52,7 @@ TEST(DynamoDbAccessKeys, AreReadAsEditorsSaveThem) {
   for (const char* const text : {"shop s#1 a* read\nshop s#1 b write",
                                  "\xEF\xBB\xBF# keys\r\n\r\nshop\ts#1  a* read \r\nshop s#1 b write\r\n",
                                  "shop s#1 a* read\rshop s#1 b write\r"}) {
-    const AccessKey key = ParseAccessKeys(text)->at("shop");
+    const AccessKey key = ParseAccessKeys(text).keys.at("shop");
     EXPECT_EQ(key.secret, "s#1");
     EXPECT_TRUE(key.grants->Allow(Verb::kRead, "ab") && key.grants->Allow(Verb::kWrite, "b"));
     EXPECT_FALSE(key.grants->Allow(Verb::kWrite, "ab") || key.grants->Allow(Verb::kAny, "bc"));
@@ -62,7 +62,8 @@ TEST(DynamoDbAccessKeys, AreReadAsEditorsSaveThem) {
 TEST(DynamoDbAccessKeys, AFaultyLineIsNamedAndNotQuoted) {
   for (const char* const line : {"shop hush", "shop hush * read+fly", "shop hush a*b read",
                                  "sh/op hush * read", "first hush * read"}) {
-    const std::string message(ParseAccessKeys(Join("first secret * read\n", line)).status().message());
+    const auto [keys, message] = ParseAccessKeys(Join("first secret * read\n", line, "\nlast secret * read"));
+    EXPECT_THAT(keys, ::testing::ElementsAre(::testing::Key("first"), ::testing::Key("last"))) << line;
     EXPECT_THAT(message, ::testing::StartsWith("line 2: ")) << line;
     EXPECT_THAT(message, ::testing::Not(HasSubstr("hush")));
   }
@@ -80,6 +81,15 @@ TEST(DynamoDbFlags, TheLastOfSeveralCountsAndAFaultyOneIsNamed) {
   EXPECT_FALSE(parse({"--allow-insecure=no"}).ok());
   EXPECT_FALSE(parse({"--allow-insecure="}).ok());
   EXPECT_FALSE(parse({"--access-keys=", "--mend-indexes"}).ok());
+}
+
+TEST(DynamoDbFlags, WithACertificateItServesOnlyWithAccessKeys) {
+  const auto status_with = [](const std::string& flag) {
+    return ParseFlags(std::vector<std::string>{"--ca=a", "--cert=c", "--key=k", flag}).status();
+  };
+  EXPECT_THAT(std::string(status_with("--replicas=1").message()), HasSubstr("needs --access-keys"));
+  for (const char* const flag : {"--access-keys=k", "--allow-insecure", "--mend-indexes"})
+    EXPECT_EQ(status_with(flag), absl::OkStatus()) << flag;
 }
 
 TEST(DynamoDbFlags, BeyondLoopbackItNeedsKeysAndHttps) {
