@@ -17,7 +17,7 @@ namespace gyre::cli {
 namespace {
 
 constexpr char kPart[] = ".gyre-part";  // a name that nobody else has a file of
-constexpr mode_t kMode = 0666;          // less what the user's mask takes
+constexpr mode_t kMode = 0600;          // it may hold keys and values
 
 // Through links, so that a link stays one, also one whose file is not there yet.
 std::string PlaceOf(const std::string& path) {
@@ -71,7 +71,9 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Open(const std::string& 
     close(fd);
     return absl::FailedPreconditionError("another program has just written " + path);
   }
-  if (!part.empty() && exists) CopyOwnerAndMode(there, fd);
+  there.st_mode &= ~mode_t{S_IRWXO};
+  if (!special && exists) CopyOwnerAndMode(there, fd);
+  if (!exists) fchmod(fd, kMode);  // The part may be left from an earlier run.
   std::FILE* const file = fdopen(fd, "wb");
   if (file == nullptr) {
     close(fd);

@@ -31,7 +31,7 @@ class OutputFileTest : public testing::Test {
 };
 
 TEST_F(OutputFileTest, IsThereWhenItIsWhole) {
-  chmod(path_.c_str(), 0640);
+  chmod(path_.c_str(), 0644);
   auto file = OutputFile::Create(path_);
   ASSERT_TRUE(file.ok()) << file.status();
   ASSERT_TRUE((*file)->Write("after").ok());

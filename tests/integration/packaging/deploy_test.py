@@ -53,6 +53,10 @@ class Units(unittest.TestCase):
             exposure = float(re.search(r"Overall exposure level for \S+: ([0-9.]+)", said).group(1))
             self.assertLess(exposure, EXPOSURE_MAX, said)
 
+    def test_no_unit_dumps_core(self):
+        units = [name for name in os.listdir(os.path.join(DEPLOY, "systemd")) if name.endswith(".service")]
+        self.assertEqual([re.findall(r"(?m)^LimitCORE=.*", text_of("systemd", unit)) for unit in units], [["LimitCORE=0"]] * 5)
+
     def test_compactions_may_step_back(self):
         """Of several filters the later one wins."""
         self.assertEqual(re.findall(r"^SystemCallFilter=(.*)", text_of("systemd", "gyred.service"), re.MULTILINE)[-1], "setpriority")
