@@ -48,7 +48,8 @@ gyre_folder(numbers   proto/support/numbers NEEDS absl::strings absl::str_format
 gyre_folder(console   client/console        NEEDS gyre_proto gyre_ring gyre_numbers absl::synchronization OpenSSL::Crypto
                                                   nlohmann_json::nlohmann_json)
 gyre_embed(gyre_console client/console/page)
-gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
+gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization absl::time spdlog::spdlog Threads::Threads
+                                                  nlohmann_json::nlohmann_json)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
 gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_encoding gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                WITH settings datadir observe

@@ -59,6 +59,7 @@ namespace {
 
 // After a stall of this length the node is not ready, and refuses writes.
 constexpr std::chrono::seconds kDiskPatience{10};
+constexpr Duration kAuditInterval = Seconds(60);  // for which repeated records are summed
 
 void Log(const std::string& sentence) { spdlog::info("{}", sentence); }
 void Warn(const std::string& sentence) { spdlog::warn("{}", sentence); }
@@ -133,7 +134,7 @@ class RunningNode : public Gyred {
   }
 
  private:
-  Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
+  Access access() { return {certificate_ ? &permissions_ : nullptr, connections_, counters_}; }
   NodeFactsValue Facts();
   Presence PresenceNow() const;
   ControlThread::Hooks MembershipHooks();
@@ -163,7 +164,8 @@ class RunningNode : public Gyred {
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
   CurrentPermissions permissions_;
   RpcCounters counters_;
-  Credentials credentials_{certificate_.get(), counters_};
+  Connections connections_;
+  Credentials credentials_{certificate_.get(), permissions_, counters_};
   LaneStats lane_stats_;
   CoreClock core_clock_{clock_, lane_stats_};
   Metrics metrics_;
@@ -213,6 +215,7 @@ class RunningNode : public Gyred {
   absl::Mutex probes_mutex_;
   IsolationWatch isolation_ ABSL_GUARDED_BY(probes_mutex_);
   bool has_joined_ = false;  // Only the control thread uses it.
+  Instant audit_flush_at_;
   bool drained_ = false;
   mutable absl::Mutex end_mutex_;
   absl::Status end_ ABSL_GUARDED_BY(end_mutex_);
@@ -304,6 +307,7 @@ void RunningNode::Removed(const std::string& why) {
 }
 
 absl::Status RunningNode::Serve() {
+  counters_.audit.WriteTo([](std::string_view line) { return QueuedLog::Get()->TryWrite(line); });
   Reload(config_);
   NodeConfig node = {.self = identity_.node(), .limits = LimitsOf(config_), .filling = opened_.filling};
   std::optional<ActorState> actor;
@@ -377,6 +381,7 @@ absl::Status RunningNode::Serve() {
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,
                                                .credentials = credentials_,
+                                               .connections = connections_,
                                                .reflection = config_.listen.reflection,
                                                .connections_max = config_.limits.connections,
                                                .network_bytes = NetworkBytesOf(config_)});
@@ -402,6 +407,9 @@ absl::Status RunningNode::Serve() {
 
 void RunningNode::Reload(const Config& config) {
   permissions_.Set(*Permissions::Parse(config.security.permissions));
+  permissions_.SetRevoked(config.security.revoked);
+  connections_.CloseThoseOf(
+      [this](const Principal& holder) { return !permissions_.CheckNotRevoked(holder).ok(); });
   if (!config.limits.shares.empty() && !share_timer_) share_timer_.emplace(entry_.shares());
   entry_.shares().SetRules(ShareRulesOf(config));
   chores_.Configure({config.limits.partition_rows, config.limits.partition_bytes});
@@ -455,6 +463,10 @@ void RunningNode::Tend() {
   quorum_log_.Look(state_.layouts());
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   recorder_.Look(metrics_, core_clock_.Read());
+  if (const Instant now = clock_.Read().steady; now >= audit_flush_at_) {
+    counters_.audit.Flush();
+    audit_flush_at_ = now + kAuditInterval;
+  }
   occupied_.Look();
   store_watch_.LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
@@ -483,6 +495,9 @@ void RunningNode::Drain() {
   network_.Flush();
   entry_.Reach(Entry::Stage::kClosed);
   if (servers_ != nullptr) servers_->Stop();
+  // There is no later flush, so these lines must not be refused.
+  counters_.audit.WriteTo([](std::string_view line) { return QueuedLog::Get()->TryWrite(line, SIZE_MAX); });
+  counters_.audit.Flush();
   network_.SetControl(nullptr);
   if (control_) control_->Stop();
   teller_.Stop();

@@ -63,7 +63,7 @@ const Floor kFloors[] = {
      {"absl/", "spdlog/", "sys/", "fcntl.h", "poll.h", "pthread.h", "signal.h", "unistd.h"}},
     {"server/security/",
      {"server/security/", "proto/support/tls/", "ring/"},
-     {"absl/status/", "absl/synchronization/", "absl/time/", "spdlog/"}},
+     {"absl/base/", "absl/status/", "absl/synchronization/", "absl/time/", "nlohmann/", "spdlog/"}},
     {"server/entry/",
      {"server/entry/", "server/security/", "server/lane/", "server/core/", "storage/format/"},
      {"absl/"}},

@@ -60,7 +60,7 @@ gyre_piece(node    server/core/ server/lane/)
 gyre_define_rpc_pch(${GYRE_COLD_OPTIMISATION})  # the next three wait for these headers
 gyre_define_rpc_pch(-O2)
 gyre_piece(tools   "client/backup/(encryption|format|prune|repository|restore|take)/" client/cli/)
-gyre_piece(request server/entry/ server/rpc/kv/ "server/rpc/base/(access|convert_kv|credentials|parse)"
+gyre_piece(request server/entry/ server/rpc/kv/ "server/rpc/base/(access|connections|convert_kv|credentials|parse)"
                    "server/rpc/peer/(convert|frame|peer)" "server/security/(permissions|principal)"
                    server/lane_network "server/observe/(call_meter|metrics)")
 gyre_piece(process server/rpc/ server/security/ server/settings/ server/datadir/ server/observe/ "server/[^/]+$")

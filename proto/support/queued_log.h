@@ -50,6 +50,15 @@ class QueuedLog final : public spdlog::sinks::sink {
     formatter_ = std::move(formatter);
   }
 
+  // Adds `line` as it is, whatever the log's level. Returns false if `waiting_bytes_max` wait already.
+  bool TryWrite(std::string_view line, size_t waiting_bytes_max = kWaitingBytesMax) {
+    const std::lock_guard lock(mutex_);
+    if (waiting_.size() >= waiting_bytes_max) return false;
+    waiting_ += line;
+    changed_.notify_all();
+    return true;
+  }
+
   // For a process that is about to exit: adds `text` as it is, and flushes.
   void LastWords(std::string_view text) {
     {

@@ -2,7 +2,9 @@
 #include "server/entry/entry.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "server/core/base/overloaded.h"
@@ -16,9 +18,9 @@ constexpr int64_t kDefaultTimeoutMs = 5000;
 
 absl::Status CheckRight(const Rights& rights, Verb verb, const char* name, const std::string& keyspace) {
   if (rights.May(verb, keyspace)) return absl::OkStatus();
-  return absl::PermissionDeniedError("no permission to " + std::string(name) + " in keyspace " +
-                                     (keyspace.empty() ? "default" : keyspace) +
-                                     ": an operator can give it by security.permissions of the nodes");
+  return absl::PermissionDeniedError(
+      "no permission to " + std::string(name) + " in keyspace " + (keyspace.empty() ? "default" : keyspace) +
+      ": an operator can give it to a client by security.permissions of the nodes");
 }
 
 absl::Status CheckRights(const Rights& rights, const Call& call) {
@@ -46,6 +48,26 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
       call);
 }
 
+// What the audit trail calls a kind of call.
+struct Use {
+  const char* verb;
+  std::optional<AuditEvent> event;  // if it is allowed
+  bool is_always_audited = false;
+};
+
+const Use& UseOf(const Call& call) {
+  static constexpr Use kRead = {"read", std::nullopt};
+  static constexpr Use kWrite = {"write", AuditEvent::kWrite};
+  static constexpr Use kDelete = {"delete", AuditEvent::kDelete};
+  static constexpr Use kScan = {"scan", AuditEvent::kScan, true};
+  static constexpr Use kWatch = {"watch", AuditEvent::kWatch, true};
+  return *std::visit(
+      Overloaded{[](const GetCall&) { return &kRead; }, [](const PutCall&) { return &kWrite; },
+                 [](const PutPageCall&) { return &kWrite; }, [](const DeleteCall&) { return &kDelete; },
+                 [](const ScanCall&) { return &kScan; }, [](const ChangesCall&) { return &kWatch; }},
+      call);
+}
+
 }  // namespace
 
 Duration ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
@@ -54,14 +76,33 @@ Duration ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
   return Duration(std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1));
 }
 
-absl::Status Entry::Check(const Caller& caller, const Call& call) {
-  if (caller.rights != nullptr) {
-    if (absl::Status status = CheckRights(*caller.rights, call); !status.ok()) {
-      counters_.calls_denied.fetch_add(1, std::memory_order_relaxed);
-      return status;
+// A node cannot tell a restore or an import from other writes, so it audits all writes of admins.
+void Entry::CheckAndAudit(const Caller& caller, std::span<Request> requests) {
+  std::map<std::tuple<bool, const Use*, std::string>, uint64_t> audited;
+  for (Request& request : requests) {
+    if (!request.call.ok()) continue;
+    const Use& use = UseOf(*request.call);
+    absl::Status status =
+        caller.rights == nullptr ? absl::OkStatus() : CheckRights(*caller.rights, *request.call);
+    if (!status.ok() || use.is_always_audited || (caller.is_admin && use.event)) {
+      const std::string& keyspace =
+          std::visit([](const auto& call) -> const std::string& { return call.keyspace; }, *request.call);
+      ++audited[{status.ok(), &use, keyspace.empty() ? "default" : keyspace}];
     }
+    if (!status.ok()) request.call = std::move(status);
   }
-  return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
+  if (audited.empty()) return;
+  const std::shared_ptr<const View> view = state_.view();
+  AuditRecord record = caller.identify();
+  for (const auto& [what, count] : audited) {
+    const auto& [is_allowed, use, keyspace] = what;
+    // Such a call fails, and invented names could push the real ones past the audit log's limit.
+    if (is_allowed && (view == nullptr || KeyspaceOfCall(*view, keyspace) == nullptr)) continue;
+    record.keyspace = keyspace;
+    record.call = is_allowed ? "" : use->verb;
+    record.event = use->event.value_or(AuditEvent::kDenied);
+    is_allowed ? counters_.audit.Add(record, count) : counters_.NoteDenied(record, count);
+  }
 }
 
 // A write with a timestamp limit is refused by that limit, and exactly.
@@ -89,10 +130,10 @@ absl::Status Entry::DeductPauses(Request& request, Instant now) const {
 
 void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
   const Instant now = clock_.Read().steady;
+  CheckAndAudit(caller, requests);
   for (Request& request : requests) {
     if (!request.call.ok()) continue;
-    absl::Status status = Check(caller, *request.call);
-    if (status.ok()) status = DeductPauses(request, now);
+    absl::Status status = stage() >= Stage::kRefusing ? ShutsDown() : DeductPauses(request, now);
     if (!status.ok()) request.call = std::move(status);
   }
   const std::vector<Shares::Charge> charges = shares_.Price(caller.name, requests);

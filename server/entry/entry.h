@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -33,6 +34,8 @@ class Entry {
     const Rights* rights = nullptr;  // nullptr: it may do everything
     Admission::Account& account;
     std::string name = {};  // from its certificate; empty without TLS
+    bool is_admin = false;
+    std::function<AuditRecord()> identify = [] { return AuditRecord(); };  // fills in caller and address
   };
   using Request = Shares::Request;
   // Tells the waiter what each request costs, before any is answered. The waiter gives that back by
@@ -70,7 +73,7 @@ class Entry {
   void Reach(Stage stage);
 
  private:
-  absl::Status Check(const Caller& caller, const Call& call);
+  void CheckAndAudit(const Caller& caller, std::span<Request> requests);
   absl::Status DeductPauses(Request& request, Instant now) const;
 
   Clock& clock_;

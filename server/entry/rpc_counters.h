@@ -4,10 +4,12 @@
 #include <absl/status/status.h>
 #include <atomic>
 #include <cstdint>
+#include <utility>
 
 #include "server/entry/hot_keys.h"
 #include "server/entry/large_keys.h"
 #include "server/lane/cluster_state.h"
+#include "server/security/audit_log.h"
 
 namespace gyre {
 
@@ -24,6 +26,7 @@ struct RpcCounters {
   std::atomic<uint64_t> links_broken = 0;
   std::atomic<uint64_t> connections_refused = 0;  // at the limit
   std::atomic<uint64_t> calls_denied = 0;  // because of the certificate or the permissions of who made them
+  AuditLog audit;
   RecentHotKeys hot_keys;
   LargeKeys large_keys;
   HotKeys hot_partitions;  // calls of none count for the one without a name
@@ -32,6 +35,11 @@ struct RpcCounters {
   void NoteAnswer(absl::StatusCode code) {
     if (code != absl::StatusCode::kOk && code != absl::StatusCode::kAborted)
       calls_failed.fetch_add(1, std::memory_order_relaxed);
+  }
+  void NoteDenied(AuditRecord record, uint64_t calls = 1) {
+    calls_denied.fetch_add(calls, std::memory_order_relaxed);
+    record.event = AuditEvent::kDenied;
+    audit.Add(std::move(record), calls);
   }
   // Of a call that is on its way to the lane.
   void NoteKeys(const Call& call, const ClusterState& state, Instant now);

@@ -58,7 +58,7 @@ absl::Status RpcServers::Listening::Open(const std::string& address, const Optio
     for (const char* name : {"", v1::Kv::service_full_name()})
       server->GetHealthCheckService()->SetServingStatus(name, false);
   }
-  acceptor->Start(std::move(handler));
+  acceptor->Start(std::move(handler), options.connections);
   return absl::OkStatus();
 }
 

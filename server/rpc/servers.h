@@ -24,6 +24,7 @@ class RpcServers {
     std::string client_address;
     std::string peer_address;
     Credentials& credentials;
+    Connections& connections;
     bool reflection = false;  // at the client port
     // Of each of the two:
     size_t connections_max = 0;

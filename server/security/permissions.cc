@@ -129,4 +129,16 @@ std::shared_ptr<const Rights> CurrentPermissions::Of(std::string_view client) co
   return {permissions_, &permissions_->Of(client)};
 }
 
+void CurrentPermissions::SetRevoked(std::span<const std::string> principals) {
+  const std::lock_guard lock(mutex_);
+  revoked_ = {principals.begin(), principals.end()};
+}
+
+absl::Status CurrentPermissions::CheckNotRevoked(const Principal& principal) const {
+  const std::lock_guard lock(mutex_);
+  if (revoked_.empty() || !revoked_.contains(ToString(principal))) return absl::OkStatus();
+  return absl::UnauthenticatedError("the certificates of " + ToString(principal) +
+                                    " are revoked by security.revoked; use one with another name");
+}
+
 }  // namespace gyre

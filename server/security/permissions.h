@@ -11,9 +11,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+
+#include "server/security/principal.h"
 
 namespace gyre {
 
@@ -51,14 +54,20 @@ class Permissions {
   std::map<std::string, Rights, std::less<>> clients_;  // with what all may
 };
 
-// The permissions in force, which a reload replaces. Thread-safe.
+// The permissions and revocations in force, which a reload replaces. Thread-safe.
 class CurrentPermissions {
  public:
   void Set(Permissions permissions);
   std::shared_ptr<const Rights> Of(std::string_view client) const;
 
+  // Each text is a principal as ToString writes it.
+  void SetRevoked(std::span<const std::string> principals);
+  // UNAUTHENTICATED if its certificates are revoked.
+  absl::Status CheckNotRevoked(const Principal& principal) const;
+
  private:
   mutable std::mutex mutex_;
+  std::set<std::string> revoked_;
   std::shared_ptr<const Permissions> permissions_ = std::make_shared<const Permissions>();
 };
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <utility>
 
 namespace gyre {
 namespace {
@@ -13,24 +14,41 @@ struct RoleName {
   std::string_view name;
   Role role;
 };
-constexpr RoleName kRoles[] = {{"client", Role::kClient}, {"admin", Role::kAdmin}, {"node", Role::kNode}};
+constexpr RoleName kRoles[] = {
+    {"client", Role::kClient}, {"admin", Role::kAdmin}, {"node", Role::kNode}, {"backup", Role::kBackup}};
 
 struct Service {
   std::string_view prefix;
   std::initializer_list<Role> roles;
 };
 const Service kServices[] = {
-    {"/gyre.v1.Kv/", {Role::kClient, Role::kAdmin}},
+    // A backup needs the topology. It has no permissions, so each of its calls for data is denied by itself.
+    {"/gyre.v1.Kv/", {Role::kClient, Role::kAdmin, Role::kBackup}},
     {"/gyre.v1.Admin/", {Role::kAdmin}},
     // These two ask for the verb "manage" themselves.
     {"/gyre.v1.Admin/CreateKeyspace", {Role::kClient}},
     {"/gyre.v1.Admin/DropKeyspace", {Role::kClient}},
+    {"/gyre.v1.Admin/ClusterStatus", {Role::kBackup}},
+    {"/gyre.v1.Admin/Backup", {Role::kBackup}},
+    {"/gyre.v1.Admin/NoteBackup", {Role::kBackup}},
     {"/gyre.v1.Peer/", {Role::kNode}},
-    {"/grpc.health.v1.Health/", {Role::kClient, Role::kAdmin, Role::kNode}},
+    {"/grpc.health.v1.Health/", {Role::kClient, Role::kAdmin, Role::kNode, Role::kBackup}},
     // The newer one, too: only UNIMPLEMENTED makes a tool try the older, which gRPC 1.51 has.
     {"/grpc.reflection.v1.ServerReflection/", {Role::kClient, Role::kAdmin}},
     {"/grpc.reflection.v1alpha.ServerReflection/", {Role::kClient, Role::kAdmin}},
 };
+
+// ROLE and NAME, with `separator` between them.
+std::optional<Principal> SplitPrincipal(std::string_view text, char separator) {
+  const size_t end = std::min(text.find(separator), text.size());
+  const std::string_view name = text.substr(std::min(end + 1, text.size()));
+  for (const RoleName& role : kRoles) {
+    if (role.name != text.substr(0, end) || !IsPrincipalName(name)) continue;
+    Principal principal{.role = role.role, .name = std::string(name)};
+    if (role.role != Role::kNode || (ParseNodeId(name, principal.node) && principal.node)) return principal;
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -49,6 +67,8 @@ std::string ToString(const Principal& principal) {
   return principal.name;
 }
 
+std::optional<Principal> ParsePrincipal(std::string_view text) { return SplitPrincipal(text, ' '); }
+
 absl::StatusOr<Principal> PrincipalOf(std::span<const std::string_view> uris) {
   std::string_view own;
   for (const std::string_view uri : uris) {
@@ -63,19 +83,11 @@ absl::StatusOr<Principal> PrincipalOf(std::span<const std::string_view> uris) {
     return absl::UnauthenticatedError(
         "the certificate carries no URI gyre:ROLE:NAME among its subject alternative names");
   }
-  const std::string_view rest = own.substr(kScheme.size());
-  const size_t colon = std::min(rest.find(':'), rest.size());
-  const std::string_view name = rest.substr(std::min(colon + 1, rest.size()));
-  for (const RoleName& role : kRoles) {
-    if (role.name != rest.substr(0, colon) || !IsPrincipalName(name)) continue;
-    Principal principal{.role = role.role, .name = std::string(name)};
-    if (role.role != Role::kNode) return principal;
-    if (ParseNodeId(name, principal.node) && principal.node) return principal;
-  }
+  if (std::optional<Principal> principal = SplitPrincipal(own.substr(kScheme.size()), ':'))
+    return *std::move(principal);
   return absl::UnauthenticatedError(
-      "the certificate's URI that begins with gyre: must be gyre:client:NAME, gyre:admin:NAME or "
-      "gyre:node:ID, "
-      "the ID sixteen hexadecimal digits");
+      "the certificate's URI that begins with gyre: must be gyre:client:NAME, gyre:admin:NAME, "
+      "gyre:backup:NAME or gyre:node:ID, the ID sixteen hexadecimal digits");
 }
 
 absl::Status Authorize(const Principal& principal, std::string_view path) {

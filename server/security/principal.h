@@ -3,12 +3,14 @@
 // A certificate carries exactly one URI `gyre:ROLE:NAME` among its subject alternative names:
 //   gyre:client:shop              an application; what it may do is said by security.permissions
 //   gyre:admin:alice              an operator; everything on the clients' port
+//   gyre:backup:nightly           a job that only takes backups
 //   gyre:node:7c41a08fe2b69d13    a node, and which one: everything on the peers' port, in that node's name
 #pragma once
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,7 +19,7 @@
 
 namespace gyre {
 
-enum class Role : uint8_t { kClient, kAdmin, kNode };
+enum class Role : uint8_t { kClient, kAdmin, kNode, kBackup };
 
 struct Principal {
   static constexpr size_t kNameBytesMax = 64;
@@ -32,6 +34,9 @@ bool IsPrincipalName(std::string_view text);
 
 // "admin alice"
 std::string ToString(const Principal& principal);
+
+// The reverse of ToString.
+std::optional<Principal> ParsePrincipal(std::string_view text);
 
 // UNAUTHENTICATED, a sentence, when there is no such URI, more than one, or it is garbled.
 absl::StatusOr<Principal> PrincipalOf(std::span<const std::string_view> uris);

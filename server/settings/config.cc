@@ -295,6 +295,17 @@ absl::Status CheckSecurity(const GivenSettings& given, const Config& config) {
     return Wrong(WhereItem(given.at("security.permissions"), i),
                  "security.permissions: " + std::string(parsed.status().message()));
   }
+  for (size_t i = 0; i < config.security.revoked.size(); ++i) {
+    const std::string& text = config.security.revoked[i];
+    const std::string where = WhereItem(given.at("security.revoked"), i);
+    if (!ParsePrincipal(text)) {
+      return Wrong(where, "security.revoked: \"" + text +
+                              "\" names no certificate: write client, admin, backup or node, one space, and "
+                              "the name, as in \"admin alice\"");
+    }
+    if (!config.security.on())
+      return Wrong(where, "security.revoked has no effect without TLS: turn TLS on, or remove the setting");
+  }
   if (!config.security.permissions.empty() && !config.security.on()) {
     return Wrong(
         WhereItem(given.at("security.permissions"), 0),

@@ -88,6 +88,7 @@ struct Config {
     std::string certificate;
     std::string key;
     std::vector<std::string> permissions;
+    std::vector<std::string> revoked;
     bool allow_insecure = false;
     bool on() const { return !ca.empty(); }
     bool operator==(const Security&) const = default;

@@ -12,9 +12,10 @@ namespace {
 
 // Gyred::Reload and ChangeLog put these into effect.
 constexpr std::string_view kLiveSettings[] = {
-    "limits.value_bytes",     "limits.siblings", "limits.record_bytes", "limits.partition_rows",
-    "limits.partition_bytes", "limits.shares",   "limits.hint_bytes",   "limits.watch_bytes",
-    "security.permissions",   "log.level",       "log.format",          "log.slow_request_ms"};
+    "limits.value_bytes",     "limits.siblings",  "limits.record_bytes", "limits.partition_rows",
+    "limits.partition_bytes", "limits.shares",    "limits.hint_bytes",   "limits.watch_bytes",
+    "security.permissions",   "security.revoked", "log.level",           "log.format",
+    "log.slow_request_ms"};
 
 }  // namespace
 

@@ -199,6 +199,11 @@ std::span<const Setting> Settings() {
              "and manage, joined by +; * stands for all clients or keyspaces, and shop.* for all keyspaces "
              "with that prefix; with TLS, anything not listed is denied",
              [](Config& c, const Value& v) { Take(v, c.security.permissions); }),
+      Within(
+          "security.revoked", kTexts, "", 0, 4096,
+          "revoked certificates, each \"ROLE NAME\", such as \"admin alice\"; their calls are denied, and a "
+          "reload closes their connections",
+          [](Config& c, const Value& v) { Take(v, c.security.revoked); }),
       Plain("security.allow_insecure", kSwitch, "false",
             "allow listening on non-loopback addresses without TLS; anyone who can connect may then read and "
             "write everything",

@@ -49,6 +49,7 @@ void FillHints(const NodeNumbers& stats, v1::HintsReply& reply) {
 grpc::ServerUnaryReactor* AdminService::ClusterStatus(grpc::CallbackServerContext* context,
                                                       const v1::ClusterStatusRequest* request,
                                                       v1::ClusterStatusReply* reply) {
+  backend_.access.Track(*context);
   FillClusterStatus(backend_.outlook(), *reply, request->brief());
   return Finished(context, absl::OkStatus());
 }
@@ -100,23 +101,10 @@ grpc::ServerUnaryReactor* AdminService::Change(grpc::CallbackServerContext* cont
   return reactor;
 }
 
-namespace {
-
-absl::Status MayManage(Backend& backend, const grpc::CallbackServerContext& context,
-                       const std::string& keyspace) {
-  absl::Status status = backend.access.MayManage(context, keyspace);
-  if (status.ok()) return status;
-  backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
-  LogRefusedCall(status);
-  return status;
-}
-
-}  // namespace
-
 grpc::ServerUnaryReactor* AdminService::CreateKeyspace(grpc::CallbackServerContext* context,
                                                        const v1::CreateKeyspaceRequest* request,
                                                        v1::KeyspaceReply* reply) {
-  if (absl::Status status = MayManage(backend_, *context, request->keyspace().name()); !status.ok())
+  if (absl::Status status = backend_.access.MayManage(*context, request->keyspace().name()); !status.ok())
     return Finished(context, status);
   backend_.access.LogChange(*context, *request);
   absl::StatusOr<KeyspaceSpec> keyspace = ToKeyspace(request->keyspace());
@@ -145,7 +133,7 @@ grpc::ServerUnaryReactor* AdminService::SetKeyspace(grpc::CallbackServerContext*
 grpc::ServerUnaryReactor* AdminService::DropKeyspace(grpc::CallbackServerContext* context,
                                                      const v1::DropKeyspaceRequest* request,
                                                      v1::KeyspaceReply* reply) {
-  if (absl::Status status = MayManage(backend_, *context, request->name()); !status.ok())
+  if (absl::Status status = backend_.access.MayManage(*context, request->name()); !status.ok())
     return Finished(context, status);
   backend_.access.LogChange(*context, *request);
   return Change(context, LayoutChange::Drop{request->name()}, request->name(), reply);
@@ -278,8 +266,10 @@ grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* c
 }
 
 grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* AdminService::Backup(
-    grpc::CallbackServerContext*) {
-  return new BackupSession(backend_, backup_under_way_);  // deletes itself when it is done
+    grpc::CallbackServerContext* context) {
+  backend_.access.Track(*context);
+  return new BackupSession(backend_, backup_under_way_,
+                           backend_.access.Identify(*context));  // deletes itself when it is done
 }
 
 grpc::ServerUnaryReactor* AdminService::NoteBackup(grpc::CallbackServerContext* context,

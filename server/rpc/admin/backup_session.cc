@@ -27,8 +27,8 @@ constexpr absl::Duration kSumsWithin = absl::Seconds(2);
 
 }  // namespace
 
-BackupSession::BackupSession(Backend& backend, std::atomic<bool>& under_way)
-    : backend_(backend), under_way_(under_way) {
+BackupSession::BackupSession(Backend& backend, std::atomic<bool>& under_way, AuditRecord caller)
+    : backend_(backend), under_way_(under_way), caller_(std::move(caller)) {
   StartRead(&incoming_);
 }
 
@@ -190,6 +190,10 @@ void BackupSession::Run(bool requested) {
 
 absl::Status BackupSession::SendRows() {
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
+    backend_.counters.audit.Add({.event = AuditEvent::kBackup,
+                                 .caller = caller_.caller,
+                                 .address = caller_.address,
+                                 .keyspace = keyspace.name});
     BackupReader reader({.snapshot = *snapshot_,
                          .sums = sums_ ? &*sums_ : nullptr,
                          .marks = marks_,

@@ -22,7 +22,7 @@ namespace gyre {
 class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply> {
  public:
   // `under_way` is true from the first request of a session to its end; it outlives the session.
-  BackupSession(Backend& backend, std::atomic<bool>& under_way);
+  BackupSession(Backend& backend, std::atomic<bool>& under_way, AuditRecord caller);
 
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
@@ -55,6 +55,7 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
 
   Backend& backend_;
   std::atomic<bool>& under_way_;
+  const AuditRecord caller_;
   bool mine_ = false;  // under_way_ was set by this session
   v1::BackupRequest incoming_;
   v1::BackupReply outgoing_;

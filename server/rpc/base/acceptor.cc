@@ -86,7 +86,8 @@ Acceptor::Acceptor(const std::string& address, size_t connections_max, std::atom
       refused_(refused),
       failures_(address, [](const std::string& sentence) { spdlog::warn("{}", sentence); }) {}
 
-void Acceptor::Start(Handler handler) {
+void Acceptor::Start(Handler handler, Connections& connections) {
+  connections_ = &connections;
   handler_ = std::move(handler);
   thread_ = std::thread([this] { Run(); });
 }
@@ -127,6 +128,7 @@ void Acceptor::Take(int listener) {
     return;
   }
   open_.push_back({.fd = fd, .device = facts.st_dev, .inode = facts.st_ino});
+  connections_->Add(fd);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.listener_fd = listener;
   connection.fd = fd;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "proto/support/accept_failures.h"
+#include "server/rpc/base/connections.h"
 
 namespace gyre {
 
@@ -29,8 +30,9 @@ class Acceptor {
                                                           std::atomic<uint64_t>& refused);
   ~Acceptor() { Stop(); }
 
-  // REQUIRES: the server of `handler` was started, and is shut down only after Stop.
-  void Start(Handler handler);
+  // REQUIRES: the server of `handler` was started, and is shut down only after Stop. `connections` learns of
+  // each socket until then.
+  void Start(Handler handler, Connections& connections);
   // Idempotent.
   void Stop();
 
@@ -52,6 +54,7 @@ class Acceptor {
   std::atomic<bool> stopping_ = false;
   int wake_ = -1;  // readable: look at stopping_
   Handler handler_;
+  Connections* connections_ = nullptr;
   std::vector<Connection> open_;  // some may have ended since
   std::chrono::steady_clock::time_point look_after_;
   std::thread thread_;

@@ -5,14 +5,12 @@
 #include <cassert>
 #include <grpc/grpc_security.h>
 #include <grpcpp/security/tls_credentials_options.h>
-#include <spdlog/spdlog.h>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
-#include "server/rpc/base/access.h"
 #include "server/rpc/base/status.h"
 #include "server/security/principal.h"
 
@@ -52,7 +50,8 @@ bool IsStatusPoll(std::string_view path) {
 // is longer than their C++ face.
 class Doorkeeper {
  public:
-  Doorkeeper(const CertificateWatch& watch, RpcCounters& counters) : watch_(watch), counters_(counters) {}
+  Doorkeeper(const CertificateWatch& watch, const CurrentPermissions& permissions, RpcCounters& counters)
+      : watch_(watch), permissions_(permissions), counters_(counters) {}
 
   static grpc_ssl_certificate_config_reload_status Fetch(void* self,
                                                          grpc_ssl_server_certificate_config** config) {
@@ -69,16 +68,8 @@ class Doorkeeper {
   // Before any call, once for each.
   static void Process(void* self, grpc_auth_context* context, const grpc_metadata* metadata, size_t count,
                       grpc_process_auth_metadata_done_cb done, void* user_data) {
-    const absl::StatusOr<Principal> principal = PrincipalOf(context);
-    const std::string_view path = PathOf(metadata, count);
-    const absl::Status status = principal.ok() ? Authorize(*principal, path) : principal.status();
-    if (!status.ok()) {
-      static_cast<Doorkeeper*>(self)->counters_.calls_denied.fetch_add(1, std::memory_order_relaxed);
-      LogRefusedCall(status);
-    } else if (path.starts_with("/gyre.v1.Admin/")) {
-      spdlog::log(IsStatusPoll(path) ? spdlog::level::debug : spdlog::level::info, "{} calls {}",
-                  ToString(*principal), path);
-    }
+    const absl::Status status =
+        static_cast<Doorkeeper*>(self)->Admit(PrincipalOf(context), PathOf(metadata, count));
     done(user_data, nullptr, 0, nullptr, 0, static_cast<grpc_status_code>(status.code()),
          BoundedMessage({status.message().data(), status.message().size()}).c_str());
   }
@@ -86,15 +77,24 @@ class Doorkeeper {
   static void Destroy(void* self) { delete static_cast<Doorkeeper*>(self); }
 
  private:
+  absl::Status Admit(const absl::StatusOr<Principal>& principal, std::string_view path) {
+    absl::Status status = principal.ok() ? permissions_.CheckNotRevoked(*principal) : principal.status();
+    if (status.ok()) status = Authorize(*principal, path);
+    if (status.ok() && (!path.starts_with("/gyre.v1.Admin/") || IsStatusPoll(path))) return status;
+    AuditRecord record = {.caller = principal.ok() ? ToString(*principal) : "", .call = std::string(path)};
+    status.ok() ? counters_.audit.Add(std::move(record)) : counters_.NoteDenied(std::move(record));
+    return status;
+  }
+
   const CertificateWatch& watch_;
+  const CurrentPermissions& permissions_;
   RpcCounters& counters_;
   std::atomic<uint64_t> fetched_ = 0;  // number of the certificate that gRPC has
 };
 
 // What grpc::SslServerCredentials would make, but with certificates that are fetched at each handshake; that
-// part of gRPC has no C++ interface.
-grpc_server_credentials* NewServerTls(const CertificateWatch& watch, RpcCounters& counters) {
-  auto* const keeper = new Doorkeeper(watch, counters);
+// part of gRPC has no C++ interface. The result owns `keeper`.
+grpc_server_credentials* NewServerTls(Doorkeeper* keeper) {
   grpc_server_credentials* const credentials = grpc_ssl_server_credentials_create_with_options(
       grpc_ssl_server_credentials_create_options_using_config_fetcher(
           GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY, Doorkeeper::Fetch, keeper));
@@ -163,7 +163,8 @@ std::shared_ptr<grpc::ChannelCredentials> ChannelTls(const CertificatePem& pem) 
 
 std::shared_ptr<grpc::ServerCredentials> Credentials::MakeForServer() const {
   if (watch_ == nullptr) return grpc::InsecureServerCredentials();
-  return std::make_shared<OwnedCredentials<grpc::ServerCredentials>>(NewServerTls(*watch_, counters_));
+  return std::make_shared<OwnedCredentials<grpc::ServerCredentials>>(
+      NewServerTls(new Doorkeeper(*watch_, permissions_, counters_)));
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Credentials::ForChannels() {

@@ -11,14 +11,16 @@
 
 #include "server/entry/rpc_counters.h"
 #include "server/security/certificate_watch.h"
+#include "server/security/permissions.h"
 
 namespace gyre {
 
 // Threads: thread-safe.
 class Credentials {
  public:
-  // `watch` is nullptr where nobody proves anything. Both outlive this and all that it makes.
-  Credentials(const CertificateWatch* watch, RpcCounters& counters) : watch_(watch), counters_(counters) {}
+  // `watch` is nullptr where nobody proves anything. All three outlive this and all that it makes.
+  Credentials(const CertificateWatch* watch, const CurrentPermissions& permissions, RpcCounters& counters)
+      : watch_(watch), permissions_(permissions), counters_(counters) {}
 
   // For one server.
   std::shared_ptr<grpc::ServerCredentials> MakeForServer() const;
@@ -28,6 +30,7 @@ class Credentials {
 
  private:
   const CertificateWatch* const watch_;
+  const CurrentPermissions& permissions_;
   RpcCounters& counters_;
   absl::Mutex mutex_;
   uint64_t number_ ABSL_GUARDED_BY(mutex_) = 0;  // of the certificate in channels_

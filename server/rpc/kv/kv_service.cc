@@ -111,7 +111,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
   Access::Client client = backend_.access.ClientOf(*context);
   const LaneInbox::BorrowedTurn turn = backend_.inbox.Borrow(1, bytes);
-  backend_.entry.Submit({unary_number_, client.rights.get(), account_, std::move(client.name)},
+  backend_.entry.Submit({unary_number_, client.rights.get(), account_, std::move(client.name),
+                         client.is_admin, [this, context] { return backend_.access.Identify(*context); }},
                         std::move(one), expect);
   return reactor;
 }

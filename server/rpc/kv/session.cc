@@ -68,8 +68,9 @@ void Session::SubmitBatch(size_t bytes) {
   batch_.Clear();
   Access::Client client = backend_.access.ClientOf(*context_);  // a reload may change its rights
   const LaneInbox::BorrowedTurn turn = backend_.inbox.Borrow(count, bytes);
-  backend_.entry.Submit({number_, client.rights.get(), account_, std::move(client.name)}, std::move(requests),
-                        [&](std::span<const Shares::Charge> charges) {
+  backend_.entry.Submit({number_, client.rights.get(), account_, std::move(client.name), client.is_admin,
+                         [this] { return backend_.access.Identify(*context_); }},
+                        std::move(requests), [&](std::span<const Shares::Charge> charges) {
                           const absl::MutexLock lock(&mutex_);
                           const uint32_t first = next_place_;
                           for (size_t i = 0; i < count; ++i)

@@ -30,9 +30,10 @@ bool IsOfTakeOver(const control::Message& message, const Layout& ours) {
   return ours.Succeeds(message.cluster_id) || (push != nullptr && push->layout.Succeeds(ours.cluster_id));
 }
 
-absl::Status Denied(const Backend& backend, absl::Status why) {
-  backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
-  return why;
+absl::Status CheckSpeaksFor(const Backend& backend, const grpc::AuthContext& caller, NodeId node) {
+  absl::Status status = backend.access.SpeaksFor(caller, node);
+  if (!status.ok()) backend.access.LogImpostor(caller);
+  return status;
 }
 
 // The receiving end of a link.
@@ -115,9 +116,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     const Layouts layouts = backend_.state.layouts();
     const std::shared_ptr<const View>& view = layouts.view;
     const NodeId from{frame_->from()};
-    if (absl::Status status = backend_.access.SpeaksFor(*caller_, from); !status.ok()) {
-      return Denied(backend_, std::move(status));
-    }
+    if (absl::Status status = CheckSpeaksFor(backend_, *caller_, from); !status.ok()) return status;
     if (view == nullptr) return absl::UnavailableError("this node has not joined a cluster yet");
     if (frame_->cluster_id() != view->layout.cluster_id) {
       return OtherCluster(from, frame_->cluster_id(), *view);
@@ -197,6 +196,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
 }  // namespace
 
 grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome>* PeerService::Link(grpc::CallbackServerContext* context) {
+  backend_.access.Track(*context);
   return new Incoming(backend_, beats_, context->auth_context());
 }
 
@@ -207,8 +207,8 @@ grpc::ServerUnaryReactor* PeerService::Tell(grpc::CallbackServerContext* context
     backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
     return Finished(context, message.status());
   }
-  absl::Status status = backend_.access.SpeaksFor(*context->auth_context(), message->from);
-  if (!status.ok()) return Finished(context, Denied(backend_, std::move(status)));
+  absl::Status status = CheckSpeaksFor(backend_, *context->auth_context(), message->from);
+  if (!status.ok()) return Finished(context, status);
   const std::shared_ptr<const View> view = backend_.state.view();
   if (view != nullptr && message->cluster_id != 0 && message->cluster_id != view->layout.cluster_id &&
       !IsOfTakeOver(*message, view->layout) && !backend_.state.standing().taking_over) {

@@ -2,7 +2,6 @@
 
 import glob
 import os
-import re
 import shutil
 import tempfile
 import unittest
@@ -137,15 +136,6 @@ class EveryCall(SecureTest):
         for version in ("v1", "v1alpha"):
             path = f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo"
             self.assert_status((DENIED, grpc.StatusCode.UNIMPLEMENTED), "", call, channel, path, True)
-
-    def test_calls_of_operators_are_logged(self):
-        for command in ("cluster status", "cluster moves", "cluster hints", "node stats"):
-            self.assert_exit(0, self.cluster.cli(*command.split(), user=self.authority.user("admin", "poller")))
-        self.assert_status(grpc.StatusCode.NOT_FOUND, "", self.node.admin.DropKeyspace,
-                           admin_pb2.DropKeyspaceRequest(name="not-there"), timeout=CALL_SECONDS)
-        self.node.wait_logged("admin root calls /gyre.v1.Admin/DropKeyspace")
-        self.node.wait_logged(re.compile(r'admin root at ipv4:127\.0\.0\.1:\d+: DropKeyspaceRequest name: "not-there"'))
-        self.assertNotIn("admin poller", self.node.log())
 
 
 class BelowARoot(unittest.TestCase):

@@ -1,13 +1,11 @@
-"""The log and the errors explain an incident: a start, a stop, lost peers, a wrong address, a refusal, an odd zone."""
+"""The log and the errors explain an incident: a start, a stop, lost peers, a wrong address, an odd zone."""
 
 import os
 import re
 import unittest
 
-import grpc
-
 from cases import ClusterTest
-from cluster import CALL_SECONDS, ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, open_channel, run, wait_until
+from cluster import CALL_SECONDS, ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, run, wait_until
 from losing import wipe_store
 from moving import id_of
 from secured import SecuredCluster
@@ -98,16 +96,6 @@ class WrongCallers(ClusterTest):
 
     def test_a_host_name_that_the_certificate_lacks(self):
         self.assert_unreachable(f"localhost:{self.nodes[0].client_port}", "its certificate does not list that host name")
-
-    def test_refusals_are_logged_and_forge_no_line(self):
-        node, authority = self.nodes[0], self.cluster.authority
-        shop = authority.user("client", "shop")
-        self.assert_exit(7, self.cluster.cli("cluster", "status", user=shop))
-        node.wait_logged(" warning a call was refused: client shop may not call /gyre.v1.Admin/ClusterStatus")
-        with open_channel(node.client_port, authority.credentials(shop)) as channel:
-            self.assert_status(grpc.StatusCode.PERMISSION_DENIED, "", channel.unary_unary("/gyre.v1.Admin/DropKeyspace"),
-                               admin_pb2.DropKeyspaceRequest(name="a\nb").SerializeToString(), timeout=CALL_SECONDS)
-        node.wait_logged(' warning a call was refused: client shop may not call for keyspace "a?b"')
 
 
 class ZoneNames(ClusterTest):

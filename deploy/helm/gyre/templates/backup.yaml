@@ -19,7 +19,7 @@ spec:
           restartPolicy: Never
           initContainers:
             {{- $user := print (include "gyre.name" .) "-backup" }}
-            {{- include "gyre.issuer" (list . $backup.resources "admin" $user "") | nindent 12 }}
+            {{- include "gyre.issuer" (list . $backup.resources "backup" $user "") | nindent 12 }}
           containers:
             - name: backup
               {{- include "gyre.container" . | nindent 14 }}

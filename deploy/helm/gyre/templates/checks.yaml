@@ -18,10 +18,10 @@
 {{- if and .backup.enabled (eq (empty .backup.s3) (empty .backup.volumeClaim)) }}
 {{- fail "set either backup.s3 or backup.volumeClaim" }}
 {{- end }}
-{{- $open := dict "node" "weight" "listen" "reflection" "security" "permissions" }}
+{{- $open := dict "node" "weight" "listen" "reflection" "security" "permissions and revoked" }}
 {{- range $section, $only := $open }}
 {{- range $name, $_ := get $.Values.settings $section | default dict }}
-{{- if ne $name $only }}
+{{- if not (has $name (splitList " and " $only)) }}
 {{- fail (printf "remove settings.%s.%s: the chart manages that section, except for %s" $section $name $only) }}
 {{- end }}
 {{- end }}
