@@ -137,11 +137,12 @@ class BackupRole(OneNode):
         taken = self.cluster.cli("-o", "json", "cluster", "backup", self.backups, "--keep", "1", "--skip-down", "--wait", "1m", user=nightly)
         self.assert_exit(0, taken)
         self.assertEqual(json.loads(taken.stdout)["keys"], 1)
+        self.assert_exit(0, self.cluster.cli("cluster", "status", "--wait", user=nightly))
+        self.assertEqual(records(self.node, event="denied"), [])
         for command in (["get", KEY], ["put", KEY, "v"], ["scan"], ["node", "dump", KEY], ["keyspace", "create", "new", "--n", "1"]):
             with self.subTest(command):
                 self.assert_exit(7, self.cluster.cli(*command, user=nightly))
         self.assert_exit(5, self.cluster.cli("cluster", "restore", self.backups, "--overwrite", "--yes", user=nightly), "no permission")
-        self.assertEqual(records(self.node, event="denied", call="/gyre.v1.Admin/NoteBackup"), [])
 
 
 if __name__ == "__main__":
