@@ -31,7 +31,7 @@ std::string AddressOfSocket(int socket) {
 }  // namespace
 
 std::string AddressOfPeer(std::string_view peer) {
-  const std::string address(peer.substr(peer.find(':') + 1));
+  std::string address(peer.substr(peer.find(':') + 1));
   if (peer.starts_with("ipv4:")) return address;
   return absl::StrReplaceAll(address, {{"%5B", ""}, {"%5D", ""}});
 }

@@ -134,7 +134,8 @@ class BackupRole(OneNode):
     def test_it_takes_backups_and_does_nothing_else(self):
         self.node.put(KEY.encode(), VALUE.encode())
         nightly = self.user("backup", "nightly")
-        taken = self.cluster.cli("-o", "json", "cluster", "backup", self.backups, "--keep", "1", "--skip-down", "--wait", "1m", user=nightly)
+        flags = ["--keep", "1", "--skip-down", "--wait", "1m"]
+        taken = self.cluster.cli("-o", "json", "cluster", "backup", self.backups, *flags, user=nightly)
         self.assert_exit(0, taken)
         self.assertEqual(json.loads(taken.stdout)["keys"], 1)
         self.assert_exit(0, self.cluster.cli("cluster", "status", "--wait", user=nightly))
