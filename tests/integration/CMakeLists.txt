@@ -5,6 +5,8 @@ set(basic backup filling handoff moves operators pause quorum sdk security sibli
 # `quiet` ones mostly wait, so more of them run at once.
 set(quiet abandoned_writes automation clock_set_back clock_steps collect console console_figures drill dynamodb_abandoned dynamodb_import example_retries full_disks give_up handoff help http_faults http_shop idle_pollers incident leaving lock mixed_releases much_later names node_names only_replica pause quorum regions reset restore_tables rotten_files scrub sdk
     second_fault sick_node space status take_over transactions upgrade watchdog)
+# `slow` ones take much processor time, so .ci/run leaves them to .ci/nightly.
+set(slow backup_faults embedded http_shop rotten_levels)
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
 set(made "")
@@ -104,6 +106,9 @@ foreach(test ${tests})
     TIMEOUT 600)
   if(NOT subject IN_LIST quiet)
     gyre_test_load(integration_${name} 3)
+  endif()
+  if(subject IN_LIST slow)
+    set_property(TEST integration_${name} APPEND PROPERTY LABELS slow)
   endif()
   if(subject IN_LIST basic)
     gyre_basic_test(integration_${name} gyred gyre integration_stubs sdk_contract openssl_at_exit)

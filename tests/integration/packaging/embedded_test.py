@@ -50,5 +50,5 @@ class SdkAlone(ClusterTest):
 
 
 if __name__ == "__main__":
-    # Each case builds the whole SDK, so .ci/nightly runs the other one.
+    # Each case builds the whole SDK, so only .ci/nightly runs the other one.
     unittest.main(defaultTest="SdkAlone.test_by_fetch_content")
