@@ -5,13 +5,15 @@ import os
 import pathlib
 import queue
 import signal
+import time
 import unittest
 
 import grpc
 
 from cases import ClusterTest
 from cluster import CALL_SECONDS, GYRED, Cluster, admin_pb2, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
-from secured import SecuredCluster
+from http_gateway import Gateway
+from secured import Authority, SecuredCluster
 
 KEY, VALUE = "ada-lovelace", "4111-1111"
 
@@ -125,6 +127,34 @@ class Revoking(OneNode):
 
         self.revoke()
         wait_until("the revocation has ended", lambda: self.cluster.cli("put", "k", "v", user=revoked[0]).code == 0)
+
+    def test_a_client_stops_connecting_with_the_files_of_a_replaced_ca(self):
+        authority = self.cluster.authority
+        link = pathlib.Path(self.cluster.directory, "files")
+        link.symlink_to(authority.directory)
+        flags = [flag.replace(authority.directory, str(link)) for flag in authority.flags(self.user("client", "shop"))]
+        gateway = self.enterContext(Gateway(self.cluster, *flags))
+
+        new = Authority()
+        self.addCleanup(new.close)
+        new.make("node", self.node.id, self.node.host)
+        new.user("client", "shop")
+        self.node.stop()
+        config = pathlib.Path(self.node.config)
+        config.write_text(config.read_text().replace(authority.directory, new.directory))
+        self.node.start()
+        wait_until("the old files fail", lambda: "Handshake failed" in gateway.log_path.read_text())
+        link.with_name("next").symlink_to(new.directory)
+        link.with_name("next").replace(link)
+        wait_until("the gateway has the new files", lambda: gateway.ask("PUT", "default/k", b"v").status == 200)
+        first_seen = {}
+
+        def is_quiet():
+            """A channel that is left would try again within a second or two."""
+            errors = gateway.log_path.read_text().count("Handshake failed")
+            return time.monotonic() - first_seen.setdefault(errors, time.monotonic()) > 4
+
+        wait_until("it logs no more failed handshakes", is_quiet)
 
     def test_a_name_without_a_role_is_refused(self):
         self.assert_exit(2, run([GYRED, "--config", self.node.config, "--check-config", "--security.revoked=alice"]), '"admin alice"')
