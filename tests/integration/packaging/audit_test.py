@@ -47,6 +47,9 @@ class OneNode(ClusterTest):
 class Audit(OneNode):
     def test_it_says_who_did_what_and_shows_no_data(self):
         export = os.path.join(self.cluster.directory, "export")
+        left_over = pathlib.Path(export + ".gyre-part")
+        left_over.touch()
+        left_over.chmod(0o644)
         for name, command, expected in (
                 ("creator", ["keyspace", "create", "people", "--n", "1"], {"event": "change", "call": "CreateKeyspaceRequest"}),
                 ("writer", ["-k", "people", "put", KEY, VALUE], {"event": "write", "keyspace": "people"}),
@@ -89,9 +92,11 @@ class Audit(OneNode):
     def test_without_tls_it_has_the_address(self):
         with Cluster(1) as cluster:
             cluster.nodes[0].put(b"k", b"v")
+            self.assert_status(grpc.StatusCode.INVALID_ARGUMENT, "does not exist", cluster.nodes[0].kv.Scan,
+                               kv_pb2.ScanRequest(keyspace="invented"), timeout=CALL_SECONDS)
             cluster.nodes[0].scan()
             wait_audited(cluster.nodes[0], event="scan", address="127.0.0.1", keyspace="default")
-            self.assertEqual(records(cluster.nodes[0], event="write"), [])
+            self.assertEqual([(each["event"], each["keyspace"]) for each in records(cluster.nodes[0])], [("scan", "default")])
 
 
 class Revoking(OneNode):
