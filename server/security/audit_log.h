@@ -35,7 +35,7 @@ struct AuditRecord {
 // Thread-safe.
 class AuditLog {
  public:
-  // The limits on different records between two flushes. As many again keep only their caller.
+  // The limits on different records between two flushes. Beyond twice as many, records are only counted.
   static constexpr size_t kDenialsMax = 16;
   static constexpr size_t kRecordsMax = 1024;
 

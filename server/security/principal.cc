@@ -29,8 +29,8 @@ const Service kServices[] = {
     {"/gyre.v1.Admin/CreateKeyspace", {Role::kClient}},
     {"/gyre.v1.Admin/DropKeyspace", {Role::kClient}},
     {"/gyre.v1.Admin/ClusterStatus", {Role::kBackup}},
-    {"/gyre.v1.Admin/NodeStats",
-     {Role::kBackup}},  // Without it, the status would call all nodes unreachable.
+    // Without this one, the status would call all nodes unreachable.
+    {"/gyre.v1.Admin/NodeStats", {Role::kBackup}},
     {"/gyre.v1.Admin/Backup", {Role::kBackup}},
     {"/gyre.v1.Admin/NoteBackup", {Role::kBackup}},
     {"/gyre.v1.Peer/", {Role::kNode}},
